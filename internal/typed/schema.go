@@ -12,6 +12,8 @@ type Schema struct {
 	// HoldsBytes is true if a list, struct or map contains bytes at any depth.
 	HoldsBytes bool
 
+	// around is the schema of which this one is a part, or nil.
+	around *Schema
 	parts  []*Schema
 	byName map[string]*Schema
 }
@@ -21,6 +23,7 @@ func NewSchema(shape Shape) *Schema {
 	s := &Schema{Shape: shape, Column: shape.Kind}
 	for _, inner := range shape.Parts {
 		part := NewSchema(inner)
+		part.around = s
 		s.parts = append(s.parts, part)
 		s.HoldsBytes = s.HoldsBytes || part.HoldsBytes || part.Kind == colkind.Bytes.Name()
 	}
@@ -52,6 +55,14 @@ func StructOf(members []*Schema) *Schema {
 		s.byName[member.Name] = member
 	}
 	return s
+}
+
+// StructAround returns the struct of which s is a member, or nil.
+func StructAround(s *Schema) *Schema {
+	if s == nil || len(s.around.Members()) == 0 {
+		return nil
+	}
+	return s.around
 }
 
 // Members returns the members of a struct in their order, or nil for any other value.

@@ -7,6 +7,12 @@ const (
 	KindMap    = "map"
 )
 
+// The values of Shape.Narrow, besides the kind of a decimal.
+const (
+	NarrowFloat = "float32"
+	NarrowClock = "clock_millis"
+)
+
 // Shape is what a schema says about a value, at every depth.
 type Shape struct {
 	// Name is that of a struct's member.
@@ -16,6 +22,8 @@ type Shape struct {
 	Aliases []string
 	// Kind is that of a column, unless there are parts.
 	Kind string
+	// Narrow is the schema's type if Kind does not have its size, or "". Only Avro files use it.
+	Narrow string
 	// Places is the number of digits after the second that a time has in Avro, or 0 if it is unknown.
 	Places int
 	// Closed is true if a value can have no members but those of the schema, at any depth.

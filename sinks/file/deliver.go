@@ -63,7 +63,7 @@ func (s *Sink) attempt(ctx context.Context, b *record.Batch, settle sinks.Settle
 	switch {
 	case len(d.outputs) == 0:
 		return s.markDelivered(ctx, b.ID, true)
-	case s.format.Splits():
+	case len(d.outputs) > 1 || s.cfg.Layout.Path != "":
 		if err := s.splits().publish(ctx, d); err != nil {
 			return fmt.Errorf("publishing batch %v: %w", b.ID, explain(err))
 		}

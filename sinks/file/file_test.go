@@ -292,7 +292,7 @@ func TestOpenRefuses(t *testing.T) {
 func TestNewRefuses(t *testing.T) {
 	_, err := New(Config{Format: "xml", Encoding: "hex", Compression: "lz4"})
 	want := `dir is required
-unknown format "xml": expected "jsonl", "csv", "raw" or "parquet"
+unknown format "xml": expected "jsonl", "csv", "raw", "parquet" or "avro"
 unknown encoding "hex": expected "base64", "utf8" or "json"
 unsupported compression "lz4": expected "none", "gzip" or "zstd"`
 	if err == nil || err.Error() != want {

@@ -20,6 +20,16 @@ func TestAcrossFormats(t *testing.T) {
 			Columns: crosstest.RecordColumns, New: directoryOf("parquet", crosstest.ParquetRows),
 		})
 	})
+	t.Run("avro", func(t *testing.T) {
+		crosstest.Run(t, crosstest.Seeds{First: 2500, Count: 2}, crosstest.Sink{
+			Columns: crosstest.StatedColumns, New: directoryOf("avro", crosstest.AvroRows),
+		})
+	})
+	t.Run("avro by schema", func(t *testing.T) {
+		crosstest.Run(t, crosstest.Seeds{First: 2700, Count: 2}, crosstest.Sink{
+			Columns: crosstest.RecordColumns, New: directoryOf("avro", crosstest.AvroRows),
+		})
+	})
 	t.Run("csv", func(t *testing.T) {
 		crosstest.Run(t, crosstest.Seeds{First: 2000, Count: 2}, crosstest.Sink{
 			Columns: crosstest.StatedColumns, New: directoryOf("csv", crosstest.CSVRows), BytesAsBase64: true,

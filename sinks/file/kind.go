@@ -14,7 +14,7 @@ import (
 func Kind() sinks.Kind {
 	return sinks.Kind{
 		Name:              "file",
-		Aliases:           []string{"parquet", "csv"},
+		Aliases:           []string{"parquet", "csv", "avro"},
 		Guarantee:         sinks.ExactlyOnce,
 		TakesRuns:         true,
 		OmitsEmptyBatches: true,
@@ -31,8 +31,8 @@ gather = { time = "5m", bytes = "256MiB" }  # write fewer, larger files; a recor
 [sinks.files.file]
 dir         = "/var/lib/forebay-out/files"  # must not be used by any other sink
 path        = "dt={day}"  # a folder for each day
-format      = "jsonl"   # jsonl, csv (the mapping's columns), raw (one value per line) or parquet
-compression = "none"    # none, gzip or zstd; parquet also supports snappy
+format      = "jsonl"   # jsonl, csv (the mapping's columns), raw (one value per line), parquet or avro
+compression = "none"    # none, gzip or zstd; parquet adds snappy; avro has deflate, snappy and zstd
 encoding    = "utf8"    # for keys, values and header values: utf8, json, or base64 for binary data
 hideState   = true      # hide the sink's state files, so that readers of the directory see only batches
 shared      = false     # set to true if all nodes of a cluster access the same directory

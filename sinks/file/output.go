@@ -37,7 +37,7 @@ type output struct {
 func (d *draft) create(of format.File) (io.WriteCloser, error) {
 	s := d.sink
 	what := fmt.Sprintf("%020d", d.id.Seq)
-	if of.Folder != "" {
+	if of.Folder != "" || of.Number > 1 {
 		what += fmt.Sprint("_", of.Number)
 	}
 	o := &output{names: names{Tmp: s.tmpName(what), Name: s.format.Name(d.id, 0, of)}, draft: d}

@@ -8,14 +8,16 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/avrorows"
 	"forebay/sinks/internal/leftover"
+	"forebay/sinks/internal/provenance"
 	"forebay/sinks/internal/rest"
 	"forebay/sinks/parquet"
 )
 
 // chunk holds encoded rows on their way into a file.
 type chunk struct {
-	// bytes holds lines, or packed rows of Parquet.
+	// bytes holds lines, packed rows of Parquet, or the datums of Avro, each after its length.
 	bytes []byte
 	// columns takes the place of bytes for Parquet without a path.
 	columns *parquet.Columns
@@ -31,9 +33,13 @@ type chunk struct {
 }
 
 // rowEnd is where a row ends in chunk.folders and in chunk.bytes.
-type rowEnd struct{ folder, row int }
+type rowEnd struct {
+	folder, row int
+	// schema is nil unless each row has its own. The row's folder then ends with the schema's ID.
+	schema *avrorows.Schema
+}
 
-const rowEndBytes = 16
+const rowEndBytes = 24
 
 // size returns the bytes of a chunk that is not sealed.
 func (c *chunk) size() int {
@@ -79,7 +85,7 @@ type encoder struct {
 	misfits record.Findings
 	// unstored has the fields that have no column. It is reported together with misfits.
 	unstored leftover.Fields
-	// appendFolder is nil if the batch is not split.
+	// appendFolder is nil if the batch has no partitions.
 	appendFolder func(dst []byte, row *sinks.Row) (_ []byte, refused error)
 	// watch is nil unless the format has columns, and the batch is read for the first time.
 	watch *typed.Watch
@@ -87,6 +93,8 @@ type encoder struct {
 	// first reading.
 	follower *follower
 	found    *foundColumns
+	// avro takes the place of follower for Avro files, except in counting what it has found.
+	avro *avroFollower
 	reading
 }
 
@@ -100,7 +108,11 @@ type reading struct {
 // newRows tells the mapper whether the files have its columns, or whole values.
 func (f *Format) newRows() sinks.Rows {
 	hasOwnTypes := f.table == nil && f.following == nil && f.rest == nil
-	return sinks.Rows{ColumnsOnly: f.watched != nil, StoresNil: f.watched == nil, FillsRest: true, IgnoresTaken: hasOwnTypes}
+	rows := sinks.Rows{ColumnsOnly: f.watched != nil, StoresNil: f.watched == nil, FillsRest: true, IgnoresTaken: hasOwnTypes}
+	if f.followsAvro() {
+		provenance.Ask(&rows)
+	}
+	return rows
 }
 
 func (f *Format) newEncoder() *encoder {
@@ -120,10 +132,11 @@ func (f *Format) newEncoder() *encoder {
 		e.filler = &e.fileRest.Filler
 	}
 	e.follower = f.newFollower(e.fileRest)
+	e.avro = f.newAvroFollower(e.follower)
 	e.rows.FillsRest = e.filler != nil
 	if f.path != nil {
 		e.appendFolder = f.path.Append
-	} else if f.Splits() {
+	} else if f.table != nil && f.Splits() {
 		e.appendFolder = e.shaper.Append
 	}
 	return e
@@ -139,7 +152,7 @@ func (e *encoder) begin(r reading) {
 		e.found = &foundColumns{schemaless: map[string]bool{}}
 	}
 	if e.filler != nil {
-		e.filler.Optimistic = true
+		e.filler.Optimistic = e.avro == nil // that encodes while it maps, so no second attempt follows
 		e.misfits = record.Findings{}
 	}
 }
@@ -196,7 +209,9 @@ func (e *encoder) noteAccepted() {
 		e.leftover.Collect(&e.unstored, e.rows.List[i].Fields)
 	}
 	if e.found != nil {
-		e.follower.addTo(&e.found.Union)
+		if e.avro == nil {
+			e.follower.addTo(&e.found.Union)
+		}
 		for _, column := range e.follower.schemaless {
 			e.found.schemaless[column] = true
 		}
@@ -210,6 +225,8 @@ func (e *encoder) mapRecord(ctx context.Context, rec *record.Record) (refused, e
 	switch {
 	case len(e.rows.List) == 0:
 		return refused, err
+	case e.avro != nil:
+		return e.avro.take(&e.rows), nil
 	case e.follower != nil:
 		return e.follower.take(e.rows.List), nil
 	case e.fileRest != nil:
@@ -228,7 +245,7 @@ func (e *encoder) encode(c *chunk) (refused error) {
 		return nil
 	}
 	rows := &e.rows
-	if e.follower != nil {
+	if e.follower != nil && e.avro == nil {
 		if rows, refused = e.follower.place(e.Format, rows.List[0].Record, rows.Room); refused != nil {
 			return refused
 		}
@@ -236,7 +253,7 @@ func (e *encoder) encode(c *chunk) (refused error) {
 	if refused = e.checkNestedSize(rows); refused != nil {
 		return refused
 	}
-	if e.schema != nil && !e.Splits() {
+	if e.cfg.Format == Parquet && !e.Splits() {
 		if c.columns == nil {
 			c.columns = e.schema.NewColumns()
 		}
@@ -245,7 +262,12 @@ func (e *encoder) encode(c *chunk) (refused error) {
 	bytes, folders, ends := len(c.bytes), len(c.folders), len(c.ends)
 	wanted, refused := e.addFolders(c)
 	for i := 0; i < len(rows.List) && wanted && refused == nil; i++ {
-		if c.bytes, refused = e.appendRow(c.bytes, &rows.List[i]); refused != nil {
+		if e.avro != nil {
+			c.bytes = append(c.bytes, e.avro.rowAt(i)...)
+		} else {
+			c.bytes, refused = e.appendRow(c.bytes, &rows.List[i])
+		}
+		if refused != nil {
 			refused = sinks.InRow(refused, i, len(rows.List))
 		} else if e.Splits() {
 			c.ends[ends+i].row = len(c.bytes)
@@ -265,10 +287,17 @@ func (e *encoder) addFolders(c *chunk) (wanted bool, refused error) {
 	}
 	for i := range e.rows.List {
 		start := len(c.folders)
-		if c.folders, refused = e.appendFolder(c.folders, &e.rows.List[i]); refused != nil {
-			return false, sinks.InRow(refused, i, len(e.rows.List))
+		if e.appendFolder != nil {
+			if c.folders, refused = e.appendFolder(c.folders, &e.rows.List[i]); refused != nil {
+				return false, sinks.InRow(refused, i, len(e.rows.List))
+			}
 		}
-		c.ends = append(c.ends, rowEnd{folder: len(c.folders)})
+		var schema *avrorows.Schema
+		if e.avro != nil {
+			schema = e.avro.rowEnds[i].schema
+			c.folders = appendSchemaKey(c.folders, schema)
+		}
+		c.ends = append(c.ends, rowEnd{folder: len(c.folders), schema: schema})
 		wanted = wanted || e.wanted == nil || e.wanted(c.folders[start:])
 	}
 	return wanted, nil
@@ -297,9 +326,12 @@ func (e *encoder) countMisfits() {
 	}
 }
 
-// appendRow appends a line or a packed row. After a refusal dst is unchanged.
+// appendRow appends a line, a packed row or a datum. After a refusal dst is unchanged.
 func (f *Format) appendRow(dst []byte, row *sinks.Row) (_ []byte, refused error) {
-	if f.schema != nil {
+	switch {
+	case f.avroColumns != nil:
+		return f.appendDatum(dst, row)
+	case f.schema != nil:
 		return f.schema.Append(dst, row)
 	}
 	return f.lines.Append(dst, row)

@@ -5,11 +5,15 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+
+	"forebay/sinks/internal/avrorows"
 )
 
 // part is one partition of a batch.
 type part struct {
 	File
+	// schema is nil unless each Avro file has its own.
+	schema *avrorows.Schema
 	// rows are not yet in the file.
 	rows chunk
 	out  *output
@@ -36,6 +40,8 @@ type files struct {
 	parts    []*part
 	byFolder map[string]*part
 	open     []*part
+	// schemas has the IDs of the parts' Avro schemas.
+	schemas map[string]bool
 	// waiting counts the memory of the parts that are not open.
 	waiting int
 	// overflow counts the rows that went to defaultFolder because of MaxPartitions.
@@ -44,7 +50,7 @@ type files struct {
 }
 
 func (f *Format) newFiles(t *tools, create Create) *files {
-	s := &files{Format: f, tools: t, create: create, byFolder: map[string]*part{}}
+	s := &files{Format: f, tools: t, create: create, byFolder: map[string]*part{}, schemas: map[string]bool{}}
 	if f.path != nil {
 		s.defaultFolder, _ = f.path.Append(nil, nil) // Parse has tried it
 	}
@@ -62,7 +68,7 @@ func (s *files) find(folder []byte) (p *part, overflows bool) {
 	if p = s.byFolder[string(folder)]; p != nil || len(s.parts) < s.cfg.Layout.MaxPartitions {
 		return p, false
 	}
-	return s.byFolder[string(s.defaultFolder)], true
+	return s.byFolder[string(inFolder(s.defaultFolder, folder))], true
 }
 
 // writesNow tells whether this reading still writes a folder. Only the first reading adds parts,
@@ -95,7 +101,7 @@ func (s *files) addChunk(c *chunk) error {
 func (s *files) sort(c *chunk) error {
 	var start rowEnd
 	for _, end := range c.ends {
-		if p := s.count(c.folders[start.folder:end.folder]); p != nil && p.pass.Load() == s.pass {
+		if p := s.count(c.folders[start.folder:end.folder], end.schema); p != nil && p.pass.Load() == s.pass {
 			if err := s.addRow(p, c.bytes[start.row:end.row]); err != nil {
 				return err
 			}
@@ -110,19 +116,22 @@ func (s *files) sort(c *chunk) error {
 }
 
 // count returns the part for a row. The first reading counts the row, and adds a missing part.
-func (s *files) count(folder []byte) *part {
+func (s *files) count(folder []byte, schema *avrorows.Schema) *part {
 	p, overflows := s.find(folder)
 	if s.pass > 1 {
 		return p
 	}
 	if overflows {
-		folder = s.defaultFolder
+		folder = inFolder(s.defaultFolder, folder)
 		s.overflow++
 	}
 	if p == nil {
-		p = &part{File: File{Folder: string(folder), Number: len(s.parts) + 1}}
+		p = &part{File: s.fileOf(string(folder), len(s.parts)+1), schema: schema}
 		p.pass.Store(1)
-		s.parts, s.byFolder[p.Folder] = append(s.parts, p), p
+		s.parts, s.byFolder[string(folder)] = append(s.parts, p), p
+		if schema != nil {
+			s.schemas[schema.ID] = true
+		}
 	}
 	p.want++
 	return p
@@ -199,7 +208,7 @@ func (s *files) openPart(p *part) error {
 	}
 	s.waiting -= cap(p.rows.bytes)
 	s.open = append(s.open, p)
-	p.out, err = s.newOutput(file, s.tools)
+	p.out, err = s.newOutput(file, p.schema, s.tools)
 	return err
 }
 
@@ -220,7 +229,7 @@ func (s *files) write(p *part, c *chunk) error {
 		return err
 	}
 	c.reset()
-	for s.schema != nil {
+	for s.cfg.Format == Parquet {
 		held := 0
 		for _, p := range s.open {
 			held += p.out.held()

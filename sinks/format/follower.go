@@ -143,9 +143,10 @@ func (r *follower) addStated(row *sinks.Row) {
 }
 
 // addField adds the cell of a field. A nil without a type says nothing about its column, so it adds
-// none. With movesMisfits, a value that its type cannot hold goes into the rest column.
+// none to Parquet. Avro keeps it, because a row without the field would need another file.
+// With movesMisfits, a value that its type cannot hold goes into the rest column.
 func (r *follower) addField(field *followedField, position int, f *typed.Field, movesMisfits bool) {
-	if field.untyped && f.IsNil() {
+	if field.untyped && f.IsNil() && !r.isAvro {
 		return
 	}
 	r.cells = slices.Grow(r.cells, 1)[:len(r.cells)+1] // an append would build the cell aside, and copy it
@@ -167,7 +168,7 @@ func (r *follower) addField(field *followedField, position int, f *typed.Field, 
 
 // keepAsWritten prepares a value without a type for a JSON column, which must not interpret it.
 func (r *follower) keepAsWritten(field *followedField, v *typed.Value) {
-	if v.Connect {
+	if v.Connect && !v.IsNil() {
 		r.schemaless = append(r.schemaless, field.column)
 	}
 	v.Connect = false

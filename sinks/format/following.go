@@ -25,10 +25,10 @@ const listedPosition = math.MaxInt32 / 2
 // followsSchemas tells whether the fields of the records become columns of the files.
 func (c *Config) followsSchemas() bool {
 	m := mapped.Describe(c.Mapper)
-	return c.Format == Parquet && m.Unwraps && (c.Layout.AddColumns || !m.ListsColumns)
+	return c.isTyped() && m.Unwraps && (c.Layout.AddColumns || !m.ListsColumns)
 }
 
-// following holds the settings of Parquet files whose columns follow the records' schemas. The
+// following holds the settings of files whose columns follow the records' schemas. The
 // Format of the configuration shares it with those that [Format.withColumns] makes.
 type following struct {
 	// mapped has the columns of the mapping alone.
@@ -41,6 +41,7 @@ type following struct {
 	// reserved has the lower-case names of the mapping's columns and of the path's folders.
 	reserved map[string]bool
 	nested   bool
+	isAvro   bool
 	rules    typed.Rules
 	// unwraps is true under mapping.unwrap, whose decoder refuses the members that a schema lacks.
 	unwraps bool
@@ -70,7 +71,7 @@ func (f *Format) prepareFollowing() (err error) {
 	}
 	s := &following{types: map[string]*parquet.FieldType{}, reserved: map[string]bool{}, nested: layout.Nested, rules: sinks.RulesOf(m, -1)}
 	d := mapped.Describe(m)
-	s.unwraps = d.IsCopy
+	s.unwraps, s.isAvro = d.IsCopy, f.cfg.Format == avro
 	listedTypes, err := s.readTypes(layout.Types, m.Columns())
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-// Package format encodes a batch as JSON lines, CSV, raw lines or Parquet. If a path template is
+// Package format encodes a batch as JSON lines, CSV, raw lines, Parquet or Avro. If a path template is
 // configured, it splits the batch into one file per partition. The file sink and the object store
 // sinks use this package.
 // The package is independent of the destination. It writes to the files that its caller creates,
@@ -25,6 +25,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/avrorows"
 	"forebay/sinks/internal/leftover"
 	"forebay/sinks/internal/mapped"
 	"forebay/sinks/internal/rest"
@@ -36,14 +37,14 @@ import (
 	"forebay/sinks/partition"
 )
 
-// Parquet is the only format that package lines does not define.
+// Parquet is a format that package lines does not define. The other one is "avro".
 const Parquet lines.Format = "parquet"
 
-// Compression is a compression method. It applies to a whole file of lines, or to each page of a
-// Parquet file.
+// Compression is a compression method. It applies to a whole file of lines, to each page of a
+// Parquet file, or to each block of an Avro file.
 type Compression string
 
-// The compressions. Snappy is only for Parquet.
+// The compressions. Snappy is only for Parquet and Avro. Avro has "deflate" in place of Gzip.
 const (
 	None   Compression = "none"
 	Gzip   Compression = "gzip"
@@ -57,7 +58,7 @@ const (
 	defaultRowGroup, leastRowGroup, mostRowGroup = 32 << 20, 1 << 20, 1 << 30
 )
 
-// Layout holds the keys for partitions, Parquet and CSV. A kind of sink embeds it in its table.
+// Layout holds the keys for partitions and columns. A kind of sink embeds it in its table.
 // The zero value gives one file for each batch.
 type Layout struct {
 	// Path names the folder of each record. Package partition has the placeholders.
@@ -70,12 +71,12 @@ type Layout struct {
 	MaxPartitions int `toml:"maxPartitions,omitempty"`
 	// Overflow applies to the records of further folders. Unset, it is OverflowDefault.
 	Overflow Overflow `toml:"overflow,omitempty" since:"0.4"`
-	// AddColumns adds a Parquet column for each field of the records' schemas, beside the mapping's
+	// AddColumns adds a Parquet or Avro column for each field of the records' schemas, beside the mapping's
 	// columns. A mapping without columns always gets them.
 	AddColumns bool `toml:"addColumns,omitempty" since:"0.6"`
 	// AddColumnsStated is true if the file has that key. With false, unstored fields are then intended.
 	AddColumnsStated bool `toml:"-" json:"-" stated:"addColumns"`
-	// Types states the Parquet types of columns.
+	// Types states the types of columns in Parquet and Avro.
 	Types map[string]string `toml:"types,omitempty"`
 	// Nested gives the nested fields of a schema their own types in place of JSON.
 	Nested bool `toml:"nested,omitempty" since:"0.4"`
@@ -123,14 +124,24 @@ const (
 	needsColumns = "%s requires the same columns in every file: %v (`forebay mapping infer` proposes columns based on your records)"
 	needsSchemas = `has no effect unless the records have schemas: set unwrap or fields = "registry" in the mapping, or remove this key`
 	onlyParquet  = `has no effect with format %q: remove it, or use format "parquet"`
+	onlyTyped    = `has no effect with format %q: remove it, or use format "parquet" or "avro"`
 )
+
+// isTyped tells whether the columns of the files have types.
+func (c *Config) isTyped() bool { return c.Format == Parquet || c.Format == avro }
+
+// hasColumns tells whether the files have the columns of a mapping, in place of its value.
+func (c *Config) hasColumns() bool { return c.isTyped() || c.Format == lines.CSV }
 
 // Validate reports the broken rules that show without the compiled mapping. [New] finds the rest.
 func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
-	setting.OneOf(report, "format", c.Format, lines.JSONL, lines.CSV, lines.Raw, Parquet)
-	if c.Format == Parquet {
+	setting.OneOf(report, "format", c.Format, lines.JSONL, lines.CSV, lines.Raw, Parquet, avro)
+	switch c.Format {
+	case Parquet:
 		setting.OneOf(report, "compression", c.Compression, None, Zstd, Snappy, Gzip)
-	} else {
+	case avro:
+		setting.OneOf(report, "compression", c.Compression, None, deflate, Snappy, Zstd)
+	default:
 		setting.OneOf(report, "compression", c.Compression, None, Gzip, Zstd)
 	}
 	setting.OneOf(report, "encoding", c.Encoding, lines.Base64, lines.UTF8, lines.JSON)
@@ -138,16 +149,16 @@ func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
 		rest.Forbid(setup, report.Under("format"))
 	}
 	m := &setup.Mapping
-	follows := c.Format == Parquet && m.HasEvents() && (c.Layout.AddColumns || len(m.Columns) == 0)
+	follows := c.isTyped() && m.HasEvents() && (c.Layout.AddColumns || len(m.Columns) == 0)
 	if c.Layout.Nested && m.Schema == nil && !follows {
 		report("nested", `has no effect unless the columns come from a schema: declare the types instead, as in types = { user = "STRUCT<id: INT64>" }`)
 	}
 	switch {
 	case follows:
-	case len(m.Columns) > 0 && (c.Format == lines.CSV || c.Format == Parquet) && mapping.HidesDeletes(m):
+	case len(m.Columns) > 0 && c.hasColumns() && mapping.HidesDeletes(m):
 		report("format", `%s would write a delete like any other row: add { name = "_op" } to mapping.columns`, c.Format)
 	case len(m.Columns) > 0 || m.Schema != nil:
-	case m.HasFields() && (c.Format == lines.CSV || c.Format == Parquet):
+	case m.HasFields() && c.hasColumns():
 		report("format", needsColumns, c.Format, setting.ErrNoColumns)
 	case c.Format == lines.CSV:
 		report("format", "csv requires a mapping that defines columns: %v", setting.ErrNoColumns)
@@ -157,8 +168,8 @@ func (c *Config) Validate(setup sinks.Setup, report setting.Report) {
 // Format writes batches by one configuration. It is safe for concurrent use.
 type Format struct {
 	*shared
-	// schema is nil unless the format is Parquet. If its columns follow the records' schemas, only a
-	// Format with columns writes files, and that of the configuration has the mapping's alone.
+	// schema is nil unless the format is Parquet or Avro. If its columns follow the records' schemas, only a
+	// Format with columns writes Parquet files, and that of the configuration has the mapping's alone.
 	schema  *parquet.Schema
 	columns *parquet.Union
 	// chunkBytes is the size of a slice. sealBytes is the size from which an open file's rows are
@@ -175,9 +186,11 @@ type Format struct {
 // shared is the part of a Format that does not depend on the columns of a batch.
 type shared struct {
 	cfg Config
-	// lines is nil for Parquet.
+	// lines is nil for Parquet and Avro.
 	lines *lines.Encoder
 	codec parquet.Codec
+	// avroColumns is nil unless the files are Avro, and all have the same columns.
+	avroColumns *avrorows.Columns
 	// following is nil unless the columns follow the records' schemas.
 	following *following
 	// path is nil if a batch is one file.
@@ -220,12 +233,15 @@ func newFormat(cfg Config) *Format {
 func New(cfg Config) (*Format, error) {
 	f := newFormat(cfg)
 	lacksColumns := sinks.HasFields(cfg.Mapper) && len(cfg.Mapper.Columns()) == 0 && !cfg.followsSchemas()
-	if lacksColumns && (cfg.Format == Parquet || cfg.Format == lines.CSV) {
+	if lacksColumns && cfg.hasColumns() {
 		return nil, badKey("format", needsColumns, cfg.Format, setting.ErrNoColumns)
 	}
 	prepare := f.prepareLines
-	if cfg.Format == Parquet {
+	switch cfg.Format {
+	case Parquet:
 		prepare = f.prepareParquet
+	case avro:
+		prepare = f.prepareAvro
 	}
 	if err := errors.Join(prepare(), f.preparePath(), f.cfg.checkFormulas()); err != nil {
 		return nil, err
@@ -292,7 +308,7 @@ func (f *Format) prepareLines() (err error) {
 	var errs []error
 	format := c.Format
 	if format != lines.JSONL && format != lines.CSV && format != lines.Raw {
-		errs = append(errs, fmt.Errorf(`unknown format %q: expected "jsonl", "csv", "raw" or "parquet"`, format))
+		errs = append(errs, fmt.Errorf(`unknown format %q: expected "jsonl", "csv", "raw", "parquet" or "avro"`, format))
 		format, columns = lines.JSONL, nil
 	}
 	f.lines, err = lines.New(format, c.Encoding, columns, c.Lines)
@@ -301,21 +317,25 @@ func (f *Format) prepareLines() (err error) {
 		errs = append(errs, fmt.Errorf(`unsupported compression %q: expected "none", "gzip" or "zstd"`, c.Compression))
 	}
 	if c.Layout.AddColumns {
-		errs = append(errs, badKey("addColumns", onlyParquet, c.Format))
+		errs = append(errs, badKey("addColumns", onlyTyped, c.Format))
 	}
 	if len(c.Layout.Types) > 0 {
-		errs = append(errs, badKey("types", onlyParquet, c.Format))
+		errs = append(errs, badKey("types", onlyTyped, c.Format))
 	}
 	if c.Layout.Nested {
 		errs = append(errs, badKey("nested", onlyParquet, c.Format))
 	}
+	return errors.Join(append(errs, c.rejectParquetLayout()...)...)
+}
+
+func (c *Config) rejectParquetLayout() (errs []error) {
 	if len(c.Layout.FieldIDs) > 0 {
 		errs = append(errs, badKey("fieldIDs", onlyParquet, c.Format))
 	}
 	if c.Layout.RowGroupBytes != 0 {
 		errs = append(errs, badKey("rowGroupBytes", onlyParquet, c.Format))
 	}
-	return errors.Join(errs...)
+	return errs
 }
 
 // preparePages chooses the codec and the sizes for Parquet.
@@ -339,11 +359,16 @@ func (f *Format) sizePages(columns int) {
 	f.chunkBytes = min(parquet.PagesBytes, f.sealBytes)
 }
 
-func (f *Format) prepareParquet() (err error) {
+func (f *Format) prepareParquet() error {
+	return errors.Join(f.preparePages(len(sinks.Columns(f.cfg.Mapper))), f.prepareSchema())
+}
+
+// prepareSchema sets f.schema, and f.following if the columns follow the records' schemas.
+func (f *Format) prepareSchema() (err error) {
 	c := &f.cfg
-	errs := []error{f.preparePages(len(sinks.Columns(c.Mapper)))}
+	var errs []error
 	if c.Lines.Newlines != "" && c.Lines.Newlines != lines.KeepNewlines {
-		errs = append(errs, badKey("newlines", `has no effect with format "parquet": remove it`))
+		errs = append(errs, badKey("newlines", "has no effect with format %q: remove it", c.Format))
 	}
 	hasColumns := len(sinks.Columns(c.Mapper)) > 0 || c.followsSchemas()
 	types := map[lines.Encoding]parquet.Type{lines.Base64: parquet.Bytes, lines.UTF8: parquet.String, lines.JSON: parquet.JSON}
@@ -383,8 +408,10 @@ func (f *Format) prepareParquet() (err error) {
 	return errors.Join(append(errs, err)...)
 }
 
-// Splits tells whether a batch is split into partitions.
-func (f *Format) Splits() bool { return f.path != nil || (f.table != nil && f.table.Partitioned) }
+// Splits tells whether a batch can have several files: one for each partition, and for each Avro schema.
+func (f *Format) Splits() bool {
+	return f.path != nil || (f.table != nil && f.table.Partitioned) || f.followsAvro()
+}
 
 // Warnings implements [sinks.Warner].
 func (f *Format) Warnings() (warnings []string) {
@@ -430,6 +457,8 @@ func (f *Format) Preview() sinks.Preview {
 	p := sinks.Preview{Mapper: f.cfg.Mapper, Rows: new(f.newRows())}
 	filler := f.newFileRest()
 	switch {
+	case f.followsAvro():
+		p.Line, p.Types = f.previewAvro(p.Rows, filler), f.following.knownTypes(f.cfg.Layout.Types)
 	case f.following != nil:
 		p.Line, p.Types = f.newFollower(filler).show, f.following.knownTypes(f.cfg.Layout.Types)
 	case f.schema != nil:

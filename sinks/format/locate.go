@@ -57,7 +57,7 @@ func (l *locator) add(d readback.Delivery, rec *expectedRecord) {
 	}
 	b.unread += rec.rows
 	b.mayBeElsewhere = b.mayBeElsewhere || d.MayHaveOtherSettings || rec.refused
-	if l.path == nil {
+	if !l.Splits() {
 		l.addFolder(b, nil)
 	} else if !rec.refused {
 		for line := range bytes.Lines(rec.folders) {
@@ -71,8 +71,9 @@ func (l *locator) addFolder(b *locatedBatch, folder []byte) {
 	if b.numbers[string(folder)] > 0 {
 		return
 	}
-	if len(b.numbers) >= l.cfg.Layout.MaxPartitions {
-		folder, _ = l.path.Append(nil, nil) // Parse has tried it
+	if l.path != nil && len(b.numbers) >= l.cfg.Layout.MaxPartitions {
+		defaultFolder, _ := l.path.Append(nil, nil) // Parse has tried it
+		folder = inFolder(defaultFolder, folder)
 	}
 	if b.numbers[string(folder)] == 0 {
 		b.numbers[string(folder)] = len(b.numbers) + 1
@@ -86,9 +87,10 @@ func (l *locator) find(ctx context.Context, progress func(), each func(name stri
 	groups := map[string][]locatedFile{}
 	for id, b := range l.batches {
 		start := batchPrefix + id.String()
-		for folder, number := range b.numbers {
-			prefix := path.Join(folder, start[:len(start)-groupDigits])
-			groups[prefix] = append(groups[prefix], locatedFile{id, File{Folder: folder, Number: number}})
+		for key, number := range b.numbers {
+			file := l.fileOf(key, number)
+			prefix := path.Join(file.Folder, start[:len(start)-groupDigits])
+			groups[prefix] = append(groups[prefix], locatedFile{id, file})
 		}
 	}
 	for _, prefix := range slices.Sorted(maps.Keys(groups)) {
@@ -108,7 +110,7 @@ type locatedFile struct {
 // likelyNames covers all formats and compressions, because a batch that was written again after a
 // change of those has a second file.
 func likelyNames(files []locatedFile) iter.Seq[string] {
-	suffixes := []string{"." + string(Parquet)}
+	suffixes := []string{suffixOf(Parquet, None), suffixOf(avro, None)}
 	for _, form := range []lines.Format{lines.JSONL, lines.CSV, lines.Raw} {
 		for _, compression := range []Compression{None, Gzip, Zstd} {
 			suffixes = append(suffixes, suffixOf(form, compression))

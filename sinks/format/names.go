@@ -15,7 +15,7 @@ const batchPrefix = "batch-"
 type File struct {
 	// Folder is the file's partition, with slashes. It is "" if there is no path.
 	Folder string
-	// Number counts the batch's partitions from 1, in the order of their first records.
+	// Number counts the batch's files from 1, in the order of their first records.
 	Number int
 }
 
@@ -24,7 +24,8 @@ type File struct {
 //
 //	[<folder>/]batch-<lane>-<20 digits>[.r<revision>][.<number>].<format>[.gz|.zst]
 //
-// The number keeps two folders apart on a file system that ignores case.
+// The number keeps two folders apart on a file system that ignores case. Without a folder, only the
+// files for the further Avro schemas of a batch have a number.
 func (f *Format) Name(id record.BatchID, revision int, file File) string {
 	return stemOf(id, revision, file) + suffixOf(f.cfg.Format, f.cfg.Compression)
 }
@@ -36,13 +37,15 @@ func stemOf(id record.BatchID, revision int, file File) string {
 	}
 	if file.Folder != "" {
 		name = fmt.Sprintf("%s/%s.%d", file.Folder, name, file.Number)
+	} else if file.Number > 1 {
+		name += fmt.Sprint(".", file.Number)
 	}
 	return name
 }
 
 func suffixOf(form lines.Format, compression Compression) string {
 	suffix := "." + string(form)
-	if form == Parquet {
+	if form == Parquet || form == avro {
 		return suffix
 	}
 	return suffix + map[Compression]string{Gzip: ".gz", Zstd: ".zst"}[compression]

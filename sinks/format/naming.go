@@ -25,6 +25,8 @@ type fieldVersion struct {
 type followedField struct {
 	column, lowerColumn string
 	typ                 *parquet.FieldType
+	// schema has given the type. It is nil if the configuration or the kind alone has.
+	schema *typed.Schema
 	// untyped is true if neither a schema nor the configuration gives the type.
 	untyped bool
 
@@ -85,9 +87,11 @@ func newNamer(s *following, hasRest bool) namer {
 	return n
 }
 
-// schemaOf returns nil unless the field gets a nested type.
+// schemaOf returns nil unless the field gets a nested type, or one of Avro.
 func (n *namer) schemaOf(f *typed.Field) *typed.Schema {
 	switch {
+	case n.isAvro && f.Schema != nil && len(f.Schema.Parts) == 0 && f.Kind != "":
+		return f.Schema
 	case !n.nested || f.Schema == nil || len(f.Schema.Parts) == 0:
 		return nil
 	case f.Schema.Closed || n.extender == nil:
@@ -189,7 +193,7 @@ func (n *namer) field(column, kind string, schema *typed.Schema) *followedField 
 	switch {
 	case field.typ != nil:
 	case schema != nil:
-		field.typ = parquet.TypeOfField(kind, &schema.Shape, n.rules)
+		field.typ, field.schema = parquet.TypeOfField(kind, &schema.Shape, n.rules), schema
 	default:
 		if n.byKind[kind] == nil {
 			n.byKind[kind] = parquet.TypeOfField(kind, nil, n.rules)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"forebay/sinks/internal/avrorows"
 	"forebay/sinks/parquet"
 )
 
@@ -73,13 +74,13 @@ func sealBytesOf(compression Compression, columns int) int {
 }
 
 // seals tells whether [Format.seal] has any work.
-func (f *Format) seals() bool { return f.schema != nil || f.cfg.Compression == Gzip }
+func (f *Format) seals() bool { return f.cfg.Format == Parquet || f.cfg.Compression == Gzip }
 
 // seal does the work on a chunk that needs no file, and so can be done by any goroutine.
 func (f *Format) seal(c *chunk) (err error) {
 	switch {
 	case c.sealed:
-	case f.schema != nil:
+	case f.cfg.Format == Parquet:
 		if c.columns == nil {
 			c.columns = f.schema.NewColumns()
 			c.columns.AddPacked(c.bytes)
@@ -92,11 +93,12 @@ func (f *Format) seal(c *chunk) (err error) {
 	return err
 }
 
-// output is an open file. At most one of parquet, zip and gzip is set.
+// output is an open file. At most one of parquet, avro, zip and gzip is set.
 type output struct {
 	file    io.WriteCloser
 	chunks  chunker
 	parquet *parquet.Writer
+	avro    io.WriteCloser
 	zip     *zstd.Encoder
 	gzip    *gzipSum
 	// spool takes the place of file and chunks in a table.
@@ -105,10 +107,17 @@ type output struct {
 	groups int
 }
 
-// newOutput begins a file, with its header if the format has one.
-func (f *Format) newOutput(file io.WriteCloser, t *tools) (o *output, err error) {
+// newOutput begins a file, with its header if the format has one. schema is that of the part.
+func (f *Format) newOutput(file io.WriteCloser, schema *avrorows.Schema, t *tools) (o *output, err error) {
 	o = &output{file: file, chunks: chunker{out: file}}
 	o.chunks.buffer, _ = pop(&t.buffers)
+	if f.avroColumns != nil {
+		schema = f.avroColumns.Schema
+	}
+	if schema != nil {
+		o.avro, err = schema.NewWriter(&o.chunks, avroCodecs[f.cfg.Compression])
+		return o, err
+	}
 	if f.schema != nil {
 		o.parquet = f.schema.NewWriter(&o.chunks, f.codec)
 		return o, nil
@@ -137,6 +146,8 @@ func (o *output) write(c *chunk) (err error) {
 	switch {
 	case o.parquet != nil:
 		err = o.parquet.WritePages(c.pages)
+	case o.avro != nil:
+		err = writeDatums(o.avro, c.bytes)
 	case o.zip != nil:
 		_, err = o.zip.Write(c.bytes)
 	case o.gzip != nil:
@@ -164,6 +175,8 @@ func (o *output) close(t *tools) (err error) {
 		return o.spool.all.complete(o)
 	case o.parquet != nil:
 		err = o.parquet.Close()
+	case o.avro != nil:
+		err = o.avro.Close()
 	case o.zip != nil:
 		err = o.zip.Close()
 	case o.gzip != nil:

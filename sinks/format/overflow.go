@@ -29,9 +29,19 @@ func (f *Format) overflowAdvice() string {
 // smallerBatches helps only with batches that are not cut yet.
 const smallerBatches = ", or reduce gather.bytes or batch.maxBytes"
 
-// excludes tells whether some rows of c need folders that the batch must refuse. Parts are only
-// added, and never beyond the limit. So every reading gives the same answer for one record.
-func (s *files) excludes(c *chunk) bool {
+// excludes returns the reason why the batch has no files for some rows of c, or nil. Parts are only
+// added, and never beyond the limits. So every reading gives the same answer for one record.
+func (s *files) excludes(c *chunk) (refused error) {
+	switch {
+	case s.exceedsSchemas(c):
+		return errSchemas
+	case s.exceedsFolders(c):
+		return s.errOverflow()
+	}
+	return nil
+}
+
+func (s *files) exceedsFolders(c *chunk) bool {
 	room := s.cfg.Layout.MaxPartitions - len(s.parts)
 	if s.cfg.Layout.Overflow != OverflowRefuse || len(c.ends) <= room {
 		return false

@@ -78,12 +78,12 @@ func (l Layout) folderNames() (names []string) {
 	return names
 }
 
-// folderClashes warns of each folder NAME=… that has the name of a column in the Parquet files.
+// folderClashes warns of each folder NAME=… that has the name of a column in the files.
 // Spark and DuckDB ignore the case of names.
 func (f *Format) folderClashes() (warnings []string) {
 	columns := sinks.Columns(f.cfg.Mapper)
 	if len(columns) == 0 && f.following == nil {
-		columns = []string{"topic", "partition", "offset", "timestamp", "key", "value", "headers"}
+		columns = recordColumns
 	}
 	for folder := range strings.SplitSeq(f.cfg.Layout.Path, "/") {
 		name, _, named := strings.Cut(folder, "=")

@@ -20,6 +20,7 @@ import (
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/sinks"
+	"forebay/sinks/internal/avrorows"
 	"forebay/sinks/lines"
 	"forebay/sinks/parquet"
 )
@@ -38,7 +39,8 @@ func (f *Format) ReadBack(folder readback.Folder) readback.Reader {
 	r := &fileReader{Format: f, folder: folder, rows: f.newRows(), filler: f.newFileRest(), progress: func() {}}
 	if f.following != nil {
 		r.follower = f.newFollower(r.filler)
-	} else if f.schema != nil {
+		r.avro = f.newAvroFollower(r.follower)
+	} else if f.cfg.Format == Parquet {
 		r.digester = f.schema.NewDigester()
 	}
 	if f.path != nil {
@@ -59,6 +61,8 @@ type fileReader struct {
 	// follower and byName take the place of digester if the columns follow the records' schemas.
 	follower *follower
 	byName   parquet.NameDigester
+	// avro takes the place of both for Avro files.
+	avro *avroFollower
 
 	// last is the record of the last call of Expect.
 	last expectedRecord
@@ -100,9 +104,13 @@ func (r *fileReader) Expect(ctx context.Context, rec *record.Record, into *readb
 	refused, err := sinks.ApplyAll(ctx, r.cfg.Mapper, rec, &r.rows)
 	digests := into.Digests[:0]
 	r.last.folders = r.last.folders[:0]
-	if refused == nil && r.follower != nil {
+	switch {
+	case refused != nil:
+	case r.avro != nil:
+		digests, refused = r.avroDigests(digests)
+	case r.follower != nil:
 		digests, refused = r.digestsByName(digests)
-	} else if refused == nil {
+	default:
 		digests, refused = r.digests(digests)
 	}
 	r.last.rows, r.last.refused = len(digests), refused != nil
@@ -130,7 +138,7 @@ func (r *fileReader) digests(digests []uint64) (_ []uint64, refused error) {
 func (r *fileReader) digestsByName(digests []uint64) (_ []uint64, refused error) {
 	refused = r.follower.take(r.rows.List)
 	for i := 0; i < len(r.rows.List) && refused == nil; i++ {
-		digests, refused = append(digests, 0), r.checkFolder(&r.rows.List[i])
+		digests, refused = append(digests, 0), r.checkFolder(&r.rows.List[i], nil)
 	}
 	if refused == nil {
 		refused = r.follower.eachPacked(func(row int, c *cell, packed []byte) {
@@ -143,22 +151,41 @@ func (r *fileReader) digestsByName(digests []uint64) (_ []uint64, refused error)
 	return digests, nil
 }
 
-func (r *fileReader) checkFolder(row *sinks.Row) (refused error) {
+// avroDigests is digests for Avro files that have the schemas of their records.
+func (r *fileReader) avroDigests(digests []uint64) (_ []uint64, refused error) {
+	refused = r.avro.take(&r.rows)
+	for i := 0; i < len(r.rows.List) && refused == nil; i++ {
+		schema := r.avro.rowEnds[i].schema
+		digests, refused = append(digests, schema.Digest(r.avro.rowAt(i)[lengthBytes:])), r.checkFolder(&r.rows.List[i], schema)
+	}
+	if refused != nil {
+		return digests[:0], refused
+	}
+	return digests, nil
+}
+
+// checkFolder notes the key of a row's file. schema is nil unless each row has its own.
+func (r *fileReader) checkFolder(row *sinks.Row, schema *avrorows.Schema) (refused error) {
 	if r.path != nil {
 		r.last.folders, refused = r.path.Append(r.last.folders, row)
-		r.last.folders = append(r.last.folders, '\n')
 	}
+	if schema != nil {
+		r.last.folders = appendSchemaKey(r.last.folders, schema)
+	}
+	r.last.folders = append(r.last.folders, '\n')
 	return refused
 }
 
 // appendDigests appends what a reader finds for a row. A refusal empties the list.
 func (r *fileReader) appendDigests(digests []uint64, row *sinks.Row) (_ []uint64, refused error) {
-	if refused = r.checkFolder(row); refused != nil {
+	if refused = r.checkFolder(row, nil); refused != nil {
 		return digests[:0], refused
 	}
 	switch r.scratch, refused = r.appendRow(r.scratch[:0], row); {
 	case refused != nil:
 		return digests[:0], refused
+	case r.avroColumns != nil:
+		return append(digests, r.avroColumns.Schema.Digest(r.scratch[lengthBytes:])), nil
 	case r.schema != nil:
 		return append(digests, r.digester.Packed(r.scratch)), nil
 	case r.cfg.Format != lines.Raw:
@@ -205,7 +232,7 @@ func (r *fileReader) readIfWanted(ctx context.Context, name string, scope readba
 	}
 	suffix := path.Ext(strings.TrimSuffix(strings.TrimSuffix(name, ".gz"), ".zst"))
 	if format := lines.Format(strings.TrimPrefix(suffix, ".")); format != r.cfg.Format {
-		if slices.Contains([]lines.Format{lines.JSONL, lines.CSV, lines.Raw, Parquet}, format) {
+		if slices.Contains([]lines.Format{lines.JSONL, lines.CSV, lines.Raw, Parquet, avro}, format) {
 			scope.Skip(id)
 		}
 		return nil
@@ -229,9 +256,12 @@ func (r *fileReader) readFile(ctx context.Context, name string, each func(readba
 	defer func() { _ = content.Close() }()
 	in := &watched{content: content}
 	take := func(row readback.Row) error { return in.note(each(row)) }
-	if r.schema != nil {
+	switch r.cfg.Format {
+	case Parquet:
 		err = r.readParquet(in, size, take)
-	} else {
+	case avro:
+		err = r.readAvro(in, take)
+	default:
 		err = r.readCompressed(in, name, take)
 	}
 	if in.failure != nil || err == nil {
@@ -256,6 +286,17 @@ func (r *fileReader) readParquet(in *watched, size int64, each func(readback.Row
 		return err
 	}
 	return read(bytes.NewReader(r.scratch), size, each)
+}
+
+func (r *fileReader) readAvro(in io.Reader, each func(readback.Row) error) error {
+	storesRecords := r.watched == nil
+	return avrorows.Read(in, func(schema *avrorows.Schema, datum []byte) error {
+		row := readback.Row{Digest: schema.Digest(datum)}
+		if storesRecords && schema.DecodesLike(r.avroColumns.Schema) {
+			row.Stream.Topic, row.Stream.Partition, row.Offset = avrorows.Origin(datum)
+		}
+		return each(row)
+	})
 }
 
 // readCompressed goes by the file's name, because the compression may have been changed.

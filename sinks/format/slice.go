@@ -174,7 +174,7 @@ func (s *slicer) start(ctx context.Context) {
 // finish takes the result of a job, and maps the records that the job has left.
 func (s *slicer) finish(ctx context.Context, j *job) error {
 	done := &j.slice
-	if s.excludes(&j.rows) { // the rows no longer tell their records
+	if s.excludes(&j.rows) != nil { // the rows no longer tell their records
 		return s.mapAgain(ctx, j)
 	}
 	record.AddLeftOut(ctx, done.leftOut)

@@ -119,6 +119,9 @@ func (w *writing) confirmColumns() error {
 	switch found := &w.encoder.found.Union; {
 	case !w.encoder.found.hasRows:
 		return nil
+	case w.followsAvro():
+		w.reportSchemaless(w.encoder.found.schemaless)
+		return nil
 	case w.reading.mayRestart && !found.Equal(w.columns):
 		return &otherColumnsError{found, w.refusals.List()}
 	default:
@@ -184,12 +187,12 @@ func (s *surveying) admit() (refused error) {
 	if refused = byname.CheckSize(rows, size); refused != nil {
 		return refused
 	}
-	if s.excludes(folders) {
-		return s.errOverflow()
+	if refused = s.excludes(folders); refused != nil {
+		return refused
 	}
 	start := 0
 	for _, end := range folders.ends {
-		s.count(folders.folders[start:end.folder])
+		s.count(folders.folders[start:end.folder], nil)
 		start = end.folder
 	}
 	e.follower.addTo(s.found)

@@ -21,7 +21,7 @@ func (f *Format) outgrowsRoom(rows *sinks.Rows) bool {
 
 // countNestedParts counts the members, elements, keys and values in the types of all columns.
 func (f *Format) countNestedParts() int {
-	if f.schema == nil || f.watched == nil {
+	if f.schema == nil || f.watched == nil || f.followsAvro() {
 		return 0
 	}
 	return len(f.schema.Types()) - f.schema.Width()

@@ -26,7 +26,7 @@ type Create func(File) (io.WriteCloser, error)
 
 // Write reads a batch through the mapping, and writes one file for each partition that has rows.
 // It returns the refusals in order. It may read the batch several times. The rows and the refusals
-// are the same on any number of cores. The bytes of compressed files and of Parquet may differ.
+// are the same on any number of cores. The bytes of compressed files, Parquet and Avro may differ.
 //
 // It calls create and the files from the caller's goroutine. After an error some files may not be
 // closed, and the caller discards all of them.
@@ -37,10 +37,10 @@ func (f *Format) Write(ctx context.Context, b *record.Batch, create Create) ([]r
 // WriteDraft is Write for a caller that can start again. discard drops all files that create has
 // made so far, closed or not, and their names may then be used again.
 //
-// It gives the same columns, rows and refusals as Write. But if the columns follow the records'
+// It gives the same columns, rows and refusals as Write. But if Parquet's columns follow the records'
 // schemas, Write maps each record twice, and WriteDraft usually once.
 func (f *Format) WriteDraft(ctx context.Context, b *record.Batch, create Create, discard func() error) ([]record.Refusal, error) {
-	if f.following != nil {
+	if f.following != nil && !f.followsAvro() {
 		return f.writeFollowing(ctx, b, create, discard)
 	}
 	return f.writeBatch(ctx, b, target{create: create}, plan{})
@@ -110,7 +110,7 @@ func (w *writing) read(ctx context.Context, b *record.Batch) error {
 
 // each skips the records of other readings, if their folders are known without the mapping.
 func (w *writing) each(ctx context.Context, b *record.Batch, take func(*record.Record) error) error {
-	if w.pass == 1 || w.table != nil || w.path.UsesColumns() {
+	if w.pass == 1 || w.table != nil || w.followsAvro() || w.path.UsesColumns() {
 		return b.Read(ctx, take)
 	}
 	return b.Read(ctx, func(rec *record.Record) error {
@@ -141,12 +141,13 @@ func (w *writing) take(ctx context.Context, rec *record.Record) error {
 		return w.refuse(rec, refused)
 	case w.whole != nil:
 		return w.wholeGrown()
-	case w.excludes(into):
+	}
+	if refused := w.excludes(into); refused != nil {
 		into.reset()
 		if w.reading.guessed { // the encoder has counted the record's fields
 			return errOtherColumns
 		}
-		return w.refuse(rec, w.errOverflow())
+		return w.refuse(rec, refused)
 	}
 	return w.sort(into)
 }

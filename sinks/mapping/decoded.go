@@ -69,6 +69,7 @@ func (d *fieldDecoder) decode(dst []typed.Field, data []byte, isKey bool) (envel
 				"Grant the registry user permission to read the subject's versions, or list the fields to keep in mapping.include"
 		})
 	}
+	d.run.describer.noteDecoding(schema, f.payload, isKey)
 	return d.reader.Read(dst, schema, f.payload)
 }
 
@@ -85,6 +86,7 @@ func (d *fieldDecoder) decodeBare(dst []typed.Field, data []byte, isKey bool) (e
 	if err := d.run.checkHidden(schema, view(data), isKey); err != nil {
 		return envelope.Decoded{}, err
 	}
+	d.run.describer.noteDecoding(schema, view(data), isKey)
 	decoded, err := d.reader.Read(dst, schema, view(data))
 	if err == nil {
 		return decoded, nil

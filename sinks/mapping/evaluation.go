@@ -54,7 +54,8 @@ type evaluation struct {
 	// no lookup in the shared cache.
 	lastSchemas [2]cachedSchema
 	// hidden is nil unless a union could reveal a hidden field.
-	hidden *hiddenPaths
+	hidden    *hiddenPaths
+	describer describer
 }
 
 // recordState is the part of an evaluation that is cleared for each record.

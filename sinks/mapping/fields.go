@@ -9,6 +9,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks"
+	"forebay/sinks/internal/provenance"
 	"forebay/sinks/internal/rest"
 	"forebay/sinks/mapping/internal/reason"
 )
@@ -35,10 +36,14 @@ func (f *filler) take(row *sinks.Row, rows *sinks.Rows) (err error) {
 		return err
 	}
 	p.changes.check(p, fields)
+	original := fields
 	if p.transforms != nil {
 		if fields, err = p.transformFields(fields, rows); err != nil {
 			return err
 		}
+	}
+	if described := provenance.Of(rows); described != nil {
+		fields = p.describe(described, objectOf(original), fields)
 	}
 	if p.config.Fractions != "" {
 		if err := p.keepFractions(fields); err != nil {

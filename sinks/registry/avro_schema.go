@@ -50,6 +50,8 @@ type avroCodec struct {
 	// sources and message are what the codec was compiled from.
 	sources []source
 	message string
+	// text is the schema together with the types that it refers to.
+	text string
 }
 
 // compileAvro lets the library parse and check the schema. The values are read by avroReader,
@@ -66,7 +68,7 @@ func compileAvro(sources []source, message string, v variant) (*avroCodec, error
 	if schema == nil {
 		return nil, err
 	}
-	c := &avroCodec{sources: sources, message: message}
+	c := &avroCodec{sources: sources, message: message, text: schema.String()}
 	c.connect = sync.OnceValues(func() (*envelope.Schema, error) { return c.connectSchema(v.Types) })
 	return c, c.build(schema.Root(), v)
 }

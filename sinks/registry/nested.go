@@ -24,6 +24,8 @@ type level struct {
 	kind string
 	// places is [typed.Shape.Places].
 	places int
+	// narrow is [typed.Shape.Narrow].
+	narrow string
 	// id identifies a type that may hold itself. It is "" for others.
 	id string
 	// parts of the kind "json" are what the value may hold.
@@ -72,7 +74,7 @@ func (p part) shape(around []string, room *int) typed.Shape {
 	if l.kind == kindJSON || (l.id != "" && slices.Contains(around, l.id)) || (l.kind == typed.KindStruct && !l.hasUsableNames()) {
 		return s
 	}
-	s.Kind, s.Places = l.kind, l.places
+	s.Kind, s.Places, s.Narrow = l.kind, l.places, l.narrow
 	for _, inner := range l.parts {
 		s.Parts = append(s.Parts, inner.shape(append(around, l.id), room))
 	}
@@ -157,6 +159,9 @@ func (d describer) protobufPart(f protoreflect.FieldDescriptor) part {
 	single := func() level {
 		if m := f.Message(); m != nil && wellKnown(m, d.dialect.Types) == knownNot {
 			return d.message(m)
+		}
+		if f.Kind() == protoreflect.FloatKind {
+			return level{kind: kindFloat, narrow: typed.NarrowFloat}
 		}
 		return level{kind: singleKind(f, d.dialect.Types)}
 	}

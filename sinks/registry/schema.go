@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"forebay/sinks/internal/dialect"
+	"forebay/sinks/internal/provenance"
 )
 
 // Format is the language of a schema, as the registry names it.
@@ -82,7 +83,11 @@ type Schema struct {
 	variants *variants
 	// history is a pointer because released programs may compare schemas.
 	*history
+	avroHolder
 }
+
+// avroHolder gives the embedded field an unexported name. It holds nothing for another format.
+type avroHolder = provenance.Holder[provenance.Avro]
 
 func (s *Schema) ref() Ref { return cmp.Or(s.guid, Ref{ID: s.ID}) }
 
@@ -148,6 +153,7 @@ func compile(sources []source, avroMessage string) (s *Schema, err error) {
 	if c, isAvro := s.codec.(*avroCodec); isAvro && err == nil {
 		s.renames = c.outline().Aliases()
 		s.unions = c.root.findUnions()
+		s.avroHolder = provenance.Hold(&provenance.Avro{Text: c.text, IsUnion: c.root.kind == "union"})
 	}
 	return s, err
 }

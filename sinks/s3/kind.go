@@ -43,8 +43,8 @@ bucket      = "lake"
 prefix      = "clicks"        # must not be used by any other sink
 region      = "eu-central-1"
 credentials = "sdk"           # use the environment, a profile or a role; or set accessKey and secretKey
-format      = "parquet"       # jsonl, csv, raw or parquet
-compression = "zstd"          # none, gzip or zstd; parquet also supports snappy
+format      = "parquet"       # jsonl, csv, raw, parquet or avro
+compression = "zstd"          # none, gzip or zstd; parquet adds snappy; avro has deflate, snappy and zstd
 encoding    = "utf8"          # utf8, json, or base64 for binary data
 path        = "dt={day}"      # partition folders; if omitted, each batch is a single object
 # endpoint  = "https://minio.example.com:9000"  # only for S3-compatible stores other than Amazon S3

@@ -127,7 +127,7 @@ func initFlags(c *cobra.Command, o *scaffold.Options) {
 	f.StringSliceVar(&o.Nodes, "nodes", nil, "the 3 or 5 `HOSTS` of a cluster, each as [ID=]HOST[:PORT], or 3 for a cluster on this machine")
 	f.StringVar((*string)(&o.Records), "records", "", "`FORM` of the records, instead of detecting it: "+strings.Join(forms, ", "))
 	f.StringVar(&o.Table, "table", "", "destination `TABLE`, which may contain placeholders such as {source.table} (default: named after the topic)")
-	f.StringVar(&o.Format, "format", "", "file `FORMAT`: jsonl (default for a directory) or parquet (default for a bucket)")
+	f.StringVar(&o.Format, "format", "", "file `FORMAT`: jsonl (default for a directory), parquet (default for a bucket) or avro")
 	f.StringVar(&o.Group, "group", "", "consumer `GROUP` whose committed offsets the gateway starts from (default: a new group)")
 	f.StringVar(&o.DataDir, "data-dir", "", "data `DIRECTORY` in which to store the log")
 	f.StringVar(&o.Registry, "registry", "", "`URL` of the schema registry")
@@ -138,7 +138,7 @@ func initFlags(c *cobra.Command, o *scaffold.Options) {
 	f.StringVar(&o.KafkaUser, "kafka-user", "", "authenticate to Kafka as `USER`, with the password in "+scaffold.KafkaPassword)
 	f.StringVar(&o.KafkaMechanism, "kafka-mechanism", "", "SASL `MECHANISM`: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 (the default)")
 	_ = c.RegisterFlagCompletionFunc("records", cobra.FixedCompletions(forms, cobra.ShellCompDirectiveNoFileComp))
-	_ = c.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{"jsonl", "parquet"}, cobra.ShellCompDirectiveNoFileComp))
+	_ = c.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{"jsonl", "parquet", "avro"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
 func initSummary(o scaffold.Options, r *scaffold.Result) string {

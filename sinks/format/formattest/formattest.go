@@ -8,6 +8,7 @@ import (
 	"compress/gzip"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -18,8 +19,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	pq "github.com/parquet-go/parquet-go"
+	"github.com/twmb/avro/ocf"
 
 	"forebay/internal/record"
 	"forebay/internal/test/testserver"
@@ -67,7 +70,7 @@ func Batches(t testing.TB, files map[string][]byte) []sinktest.Seen {
 	return seen
 }
 
-// Records reads a file of whole records in the encoding base64: Parquet, or JSON lines with or
+// Records reads a file of whole records in the encoding base64: Parquet, Avro, or JSON lines with or
 // without gzip.
 func Records(t testing.TB, name string, content []byte) (recs []record.Record) {
 	t.Helper()
@@ -75,6 +78,8 @@ func Records(t testing.TB, name string, content []byte) (recs []record.Record) {
 	switch path.Ext(name) {
 	case ".parquet":
 		return parquetRecords(t, content)
+	case ".avro":
+		return avroRecords(t, content)
 	case ".gz":
 		var err error
 		text, err = gzip.NewReader(text)
@@ -96,6 +101,31 @@ func Records(t testing.TB, name string, content []byte) (recs []record.Record) {
 		recs = append(recs, line.Record)
 	}
 	return recs
+}
+
+func avroRecords(t testing.TB, content []byte) (recs []record.Record) {
+	t.Helper()
+	reader, err := ocf.NewReader(bytes.NewReader(content))
+	check(t, err)
+	for {
+		var row map[string]any
+		if err = reader.Decode(&row); errors.Is(err, io.EOF) {
+			return recs
+		}
+		check(t, err)
+		rec := record.Record{
+			Topic: row["topic"].(string), Partition: row["partition"].(int32), Offset: row["offset"].(int64),
+			Timestamp: row["timestamp"].(time.Time).UnixMilli(),
+		}
+		rec.Key, _ = row["key"].([]byte)
+		rec.Value, _ = row["value"].([]byte)
+		for _, item := range row["headers"].([]any) {
+			header := item.(map[string]any)
+			value, _ := header["value"].([]byte)
+			rec.Headers = append(rec.Headers, record.Header{Key: []byte(header["key"].(string)), Value: value})
+		}
+		recs = append(recs, rec)
+	}
 }
 
 func parquetRecords(t testing.TB, content []byte) (recs []record.Record) {

@@ -7,12 +7,15 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math/big"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/parquet-go/parquet-go"
+	"github.com/twmb/avro/ocf"
 
 	"forebay/internal/test/typetable"
 )
@@ -64,6 +67,49 @@ func ParquetRows(t *testing.T, content []byte) (rows []Row) {
 		rows = append(rows, parquetCell(file.Root(), next[0]).Members)
 	}
 	return rows
+}
+
+// AvroRows reads a container file with the Avro library.
+func AvroRows(t *testing.T, content []byte) (rows []Row) {
+	reader, err := ocf.NewReader(bytes.NewReader(content))
+	must(t, err)
+	for {
+		var datum any
+		if err = reader.Decode(&datum); errors.Is(err, io.EOF) {
+			return rows
+		}
+		must(t, err)
+		rows = append(rows, avroCell(datum).Members)
+	}
+}
+
+func avroCell(decoded any) Cell {
+	switch v := decoded.(type) {
+	case nil:
+		return Cell{}
+	case []any:
+		list := Cell{Form: List}
+		for _, element := range v {
+			list.Elements = append(list.Elements, avroCell(element))
+		}
+		return list
+	case map[string]any:
+		object := Cell{Form: Object, Members: map[string]Cell{}}
+		for name, member := range v {
+			object.Members[name] = avroCell(member)
+		}
+		return object
+	case []byte:
+		return Text(string(v))
+	case time.Time:
+		return Text(v.Format(time.RFC3339Nano))
+	case time.Duration:
+		return Text(time.Time{}.Add(v).Format("15:04:05.000000"))
+	case *big.Rat:
+		places, _ := v.FloatPrec()
+		return Text(v.FloatString(places))
+	}
+	return Text(fmt.Sprint(decoded))
 }
 
 // parquetCell assembles one value of a column from leaves, which may include those of other columns.

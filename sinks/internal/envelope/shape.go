@@ -10,6 +10,7 @@ func (s *Schema) shape() typed.Shape {
 	shape := typed.Shape{Name: s.Field, Kind: s.kind}
 	switch {
 	case s.form != asNested:
+		shape.Narrow = s.narrowKind()
 	case s.Type == "array":
 		shape.Kind, shape.Parts = typed.KindList, []typed.Shape{s.Items.shape()}
 	case s.Type == "map" && s.Keys.Type == "string": // any other map is a list of pairs
@@ -21,6 +22,22 @@ func (s *Schema) shape() typed.Shape {
 		}
 	}
 	return shape
+}
+
+// connectDigits is the precision that Kafka Connect's Avro converter gives a decimal that has none.
+const connectDigits = 64
+
+// narrowKind returns [typed.Shape.Narrow] for a scalar.
+func (s *Schema) narrowKind() string {
+	switch {
+	case s.form == asFloat && s.Type == "float":
+		return typed.NarrowFloat
+	case s.class == typed.Clock && s.unit == typed.Millis:
+		return typed.NarrowClock
+	case s.form == asDecimal && s.size >= 0 && s.size <= connectDigits:
+		return colkind.DecimalOf(connectDigits, s.size)
+	}
+	return ""
 }
 
 // describe gives a schema and the fields of its structs their descriptions.

@@ -10,6 +10,6 @@ import (
 // the mapper fills the rest as one of them.
 func Forbid(setup sinks.Setup, report setting.Report) {
 	if setup.Mapping.Rest != "" && setup.Mapping.Schema == nil {
-		report("", "does not support mapping.rest, because this sink has no fixed columns. Remove mapping.rest, which applies only to tables, Parquet and CSV")
+		report("", "does not support mapping.rest, because this sink has no fixed columns. Remove mapping.rest, which applies only to tables, Parquet, Avro and CSV")
 	}
 }

@@ -13,6 +13,7 @@ import (
 const (
 	formatLines   = "jsonl"
 	formatParquet = "parquet"
+	formatAvro    = "avro"
 )
 
 // configuration returns the file of one node.
@@ -85,14 +86,14 @@ func (p *plan) hasColumns() bool {
 		return false
 	case p.to.hasTables():
 		return true
-	case p.format() != formatParquet || p.content.schemaless:
+	case p.format() == formatLines || p.content.schemaless:
 		return false
 	default:
 		return p.content.form == Registry || p.content.hasValues
 	}
 }
 
-// needsColumns tells whether the configuration must list the columns. Parquet files otherwise follow
+// needsColumns tells whether the configuration must list the columns. Parquet and Avro files otherwise follow
 // the records' schemas.
 func (p *plan) needsColumns() bool {
 	return p.hasColumns() && !p.to.hasTables() && p.content.form == JSON
@@ -166,7 +167,10 @@ func (p *plan) tableKeys() []tomldoc.Entry {
 
 func (p *plan) fileKeys() []tomldoc.Entry {
 	keys := []tomldoc.Entry{tomldoc.Text("format", p.format())}
-	if p.to.kind != "file" || p.format() == formatParquet {
+	switch {
+	case p.format() == formatAvro: // not every reader of Avro supports zstd
+		keys = append(keys, tomldoc.Text("compression", "deflate"))
+	case p.to.kind != "file" || p.format() == formatParquet:
 		keys = append(keys, tomldoc.Text("compression", "zstd"))
 	}
 	if !p.hasColumns() {
@@ -188,6 +192,8 @@ func (p *plan) describe() string {
 		return fmt.Sprintf("to table %s in %s", p.table(), p.to.place)
 	case p.format() == formatParquet:
 		return "Parquet to " + p.to.place
+	case p.format() == formatAvro:
+		return "Avro to " + p.to.place
 	default:
 		return "JSON lines to " + p.to.place
 	}

@@ -90,8 +90,8 @@ func (p *plan) checkCombination() error {
 		return usage("--table applies only when --to is a database or an Iceberg catalog")
 	case p.Format != "" && p.to.hasTables():
 		return usage("--format applies only when --to is a directory or a bucket")
-	case !slices.Contains([]string{"", formatLines, formatParquet}, p.Format):
-		return usage("invalid --format %q: expected %s or %s", p.Format, formatLines, formatParquet)
+	case !slices.Contains([]string{"", formatLines, formatParquet, formatAvro}, p.Format):
+		return usage("invalid --format %q: expected %s, %s or %s", p.Format, formatLines, formatParquet, formatAvro)
 	case p.Registry == "" && (p.Subject != "" || p.Records == Registry):
 		return usage("records that use a schema registry require --registry URL")
 	case p.ConnectWorker != "":

@@ -160,7 +160,7 @@ func (p *plan) trial(f *config.File, warn func(string)) dryrun.Config {
 	return dryrun.Config{File: f, Sink: p.name, Records: p.records, Warn: warn, Rows: io.Discard, Notes: io.Discard}
 }
 
-// chooseColumns proposes the columns of Parquet for plain JSON, which has no schema to follow.
+// chooseColumns proposes the columns of Parquet or Avro for plain JSON, which has no schema to follow.
 func (p *plan) chooseColumns(ctx context.Context) error {
 	if !p.needsColumns() {
 		return nil

@@ -26,8 +26,8 @@ gather = { time = "5m", bytes = "256MiB" }  # write fewer, larger blobs
 account     = "myaccount"
 container   = "lake"
 prefix      = "clicks"    # must be used only by this sink
-format      = "parquet"   # jsonl, csv, raw or parquet
-compression = "zstd"      # none, gzip or zstd; parquet also supports snappy
+format      = "parquet"   # jsonl, csv, raw, parquet or avro
+compression = "zstd"      # none, gzip or zstd; parquet adds snappy; avro has deflate, snappy and zstd
 encoding    = "utf8"      # utf8 or json; use base64 for binary records
 path        = "dt={day}"
 # Without accountKey, sasToken or connectionString, the sink uses the identity of its environment.

@@ -44,8 +44,8 @@ gather = { time = "5m", bytes = "256MiB" }  # fewer, larger files reduce NameNod
 nameNodes   = ["http://localhost:9870"]  # the HTTP address of each NameNode, or of HttpFS
 dir         = "/data/clicks"             # must be used only by this sink
 user        = "forebay"
-format      = "parquet"                  # jsonl, csv, raw or parquet
-compression = "zstd"                     # none, gzip or zstd; parquet also supports snappy
+format      = "parquet"                  # jsonl, csv, raw, parquet or avro
+compression = "zstd"                     # none, gzip or zstd; parquet adds snappy; avro has deflate, snappy and zstd
 encoding    = "utf8"                     # utf8 or json; use base64 for binary records
 path        = "dt={day}"
 # kerberos  = { keytab = "/etc/forebay/forebay.keytab" }
