@@ -117,3 +117,13 @@ func TestAConventionWithoutEffectIsAnError(t *testing.T) {
 		}
 	}
 }
+
+func TestDebeziumsConnectorDecodesItsOwnTypesButNotAvros(t *testing.T) {
+	s := newShop(t)
+	schema := avroRecord("R", `{"name":"own","type":{"type":"int","connect.name":"io.debezium.time.Date"}}`, `{"name":"day","type":{"type":"int","logicalType":"date"}}`,
+		`{"name":"at","type":{"type":"long","logicalType":"timestamp-micros"}}`, `{"name":"local","type":{"type":"long","logicalType":"local-timestamp-millis"}}`)
+	for _, c := range []mapping.Config{{Fields: "registry"}, {Unwrap: "connect"}} {
+		c.LogicalTypes = "debezium"
+		expectText(t, rowsText(t, s.program(c), record.Record{Value: s.avro(schema, 2, 2, 2, 2)}, sinks.Rows{}), `{"own":"1970-01-02","day":"1970-01-02","at":1,"local":1}`)
+	}
+}

@@ -254,7 +254,7 @@ func TestAFieldThatKeepsItsNameIsNoRename(t *testing.T) {
 
 func TestInvalidDialects(t *testing.T) {
 	for want, c := range map[string]mapping.Config{
-		"all, connect, numbers":     {Fields: "json", LogicalTypes: "none"},
+		"all, debezium, connect":    {Fields: "json", LogicalTypes: "none"},
 		"history, name":             {Fields: "json", MatchFields: "number"},
 		"requires fields or unwrap": {Value: "value", Unions: "connect"},
 	} {

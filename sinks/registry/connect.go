@@ -69,6 +69,9 @@ var (
 
 // decodesLogical reports whether a dialect decodes a logical type of Avro.
 func decodesLogical(types dialect.Types, logical string) bool {
+	if types == dialect.DebeziumTypes { // the converter does not give Debezium's names to Avro's types
+		types = dialect.ConnectTypes
+	}
 	return types == dialect.AllTypes || envelope.IsLogicalType(connectNames[logical], types)
 }
 

@@ -25,6 +25,8 @@ const (
 	AllTypes Types = ""
 	// ConnectTypes are Timestamp, Date, Time and Decimal.
 	ConnectTypes Types = "connect"
+	// DebeziumTypes are those and Debezium's own, as Debezium's JDBC connector decodes them.
+	DebeziumTypes Types = "debezium"
 	// ConnectNumbers decodes only Decimal, so that times are Connect's numbers.
 	ConnectNumbers Types = "numbers"
 )
@@ -62,7 +64,7 @@ func Of(m *sinks.Mapping) Dialect {
 
 // Check reports the invalid settings of a mapping's dialect.
 func Check(m *sinks.Mapping, report setting.Report) {
-	setting.OneOf(report, "logicalTypes", cmp.Or(m.LogicalTypes, allTypes), allTypes, string(ConnectTypes), string(ConnectNumbers))
+	setting.OneOf(report, "logicalTypes", cmp.Or(m.LogicalTypes, allTypes), allTypes, string(DebeziumTypes), string(ConnectTypes), string(ConnectNumbers))
 	setting.OneOf(report, "unions", cmp.Or(m.Unions, plainUnions), string(TaggedUnions), plainUnions, string(ConnectUnions))
 	setting.OneOf(report, "matchFields", cmp.Or(m.MatchFields, byHistory), byHistory, byName)
 	if m.HasFields() {

@@ -19,6 +19,8 @@ func IsLogicalType(name string, types dialect.Types) bool {
 		return known && strings.HasPrefix(name, ConnectData)
 	case dialect.ConnectNumbers:
 		return name == ConnectData+"Decimal"
+	case dialect.DebeziumTypes:
+		return known && !strings.HasPrefix(name, Moment)
 	case dialect.AllTypes:
 	}
 	return known
