@@ -166,7 +166,8 @@ func (f *Filler) refuseSource(c *sqlmodel.Column, field *typed.Field, code notic
 		problem = coarseReason(l, c)
 	case isNumeric(c) && field.Class.IsTemporal(): // no ALTER knows the unit of the stored numbers
 		problem = errTimeAsNumber
-		advice = `to store it as a number, set a unit in mapping.columns, such as unit = "ms"; otherwise, replace the column with a date or time column`
+		advice = "to store the number that the producer sent, set mapping.logicalTypes; to convert the time, give the column in mapping.columns " +
+			"the unit of the numbers that it already stores; otherwise, replace it with a date or time column"
 	}
 	reason = c.Refuse(problem)
 	f.note(Refusal(code, c.Name, reason.Error(), advice))
