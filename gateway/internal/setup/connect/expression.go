@@ -43,8 +43,8 @@ type value struct {
 	expression string
 	kind       kind
 	isNarrow   bool
-	// isMillis is true for a timestamp that is a number. All other times are text.
-	isMillis bool
+	// isMillis or isDays is true for a time that is a number. All other times are text.
+	isMillis, isDays bool
 	// origin is the field that the expression reads, or "". failsOnNil is true unless a nil origin gives nil.
 	origin     string
 	failsOnNil bool
@@ -77,6 +77,8 @@ func (v value) millis() value {
 	switch {
 	case v.isMillis:
 		return v.call("X", integerKind)
+	case v.isDays:
+		return v.compute("(X * 86400000)", integerKind)
 	case v.kind == clockKind:
 		return v.compute(`parseTime("1970-01-01T" + X)`, integerKind)
 	}
@@ -86,6 +88,8 @@ func (v value) millis() value {
 // plain returns the number with which Connect represents a time. It leaves other values as they are.
 func (v value) plain() value {
 	switch {
+	case v.isDays:
+		return v.call("X", integerKind)
 	case v.kind == dateKind:
 		return v.millis().compute("int(X / 86400000)", integerKind)
 	case v.kind.isTime():

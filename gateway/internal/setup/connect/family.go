@@ -22,6 +22,8 @@ type family struct {
 	groupOf func(settings) string
 	// keepsJSON reports whether the connector writes JSON in the form in which it arrives. It may be nil.
 	keepsJSON func(settings) bool
+	// logicalTypes is nil if the connector decodes Connect's own types, or none if it writes JSON.
+	logicalTypes func(settings) logicalTypes
 	// prefersOwnFolders is true if each listed topic gets a sink, however many there are.
 	prefersOwnFolders bool
 	commitsEarly      bool
@@ -30,15 +32,15 @@ type family struct {
 func families() []*family {
 	const tabularClass = "io.tabular.iceberg.connect.IcebergSinkConnector"
 	return []*family{
-		{title: "Confluent JDBC", class: "io.confluent.connect.jdbc.JdbcSinkConnector", keys: confluentJDBCKeys, rules: jdbcRules, translate: (*pipeline).jdbc},
-		{title: "Aiven JDBC", class: "io.aiven.connect.jdbc.JdbcSinkConnector", keys: aivenJDBCKeys, rules: jdbcRules, translate: (*pipeline).jdbc},
-		{title: "Debezium JDBC", class: "io.debezium.connector.jdbc.JdbcSinkConnector", keys: debeziumJDBCKeys, rules: debeziumRules, translate: (*pipeline).debeziumJDBC},
+		{title: "Confluent JDBC", class: "io.confluent.connect.jdbc.JdbcSinkConnector", keys: confluentJDBCKeys, rules: jdbcRules, translate: (*pipeline).jdbc, logicalTypes: typesOfJDBC},
+		{title: "Aiven JDBC", class: "io.aiven.connect.jdbc.JdbcSinkConnector", keys: aivenJDBCKeys, rules: jdbcRules, translate: (*pipeline).jdbc, logicalTypes: typesOfJDBC},
+		{title: "Debezium JDBC", class: "io.debezium.connector.jdbc.JdbcSinkConnector", keys: debeziumJDBCKeys, rules: debeziumRules, translate: (*pipeline).debeziumJDBC, logicalTypes: always(debeziumTypes)},
 		storageFamily("Confluent S3", "io.confluent.connect.s3.S3SinkConnector", s3Keys, s3Rules, (*pipeline).s3),
 		storageFamily("Confluent GCS", "io.confluent.connect.gcs.GcsSinkConnector", gcsKeys, gcsRules, (*pipeline).gcs),
 		storageFamily("Confluent Azure Blob Storage", "io.confluent.connect.azure.blob.AzureBlobStorageSinkConnector", azureKeys, azureRules, (*pipeline).azure),
-		{title: "Confluent Elasticsearch", class: elasticsearchClass, keys: confluentSearchKeys, rules: searchRules, translate: (*pipeline).search},
-		{title: "Aiven Elasticsearch", class: aivenElasticsearchClass, keys: sharedSearchKeys, rules: searchRules, translate: (*pipeline).search},
-		{title: "Aiven OpenSearch", class: "io.aiven.kafka.connect.opensearch.OpenSearchSinkConnector", keys: openSearchKeys, rules: searchRules, translate: (*pipeline).search},
+		{title: "Confluent Elasticsearch", class: elasticsearchClass, keys: confluentSearchKeys, rules: searchRules, translate: (*pipeline).search, logicalTypes: always(timesAsNumber)},
+		{title: "Aiven Elasticsearch", class: aivenElasticsearchClass, keys: sharedSearchKeys, rules: searchRules, translate: (*pipeline).search, logicalTypes: always(timesAsNumber)},
+		{title: "Aiven OpenSearch", class: "io.aiven.kafka.connect.opensearch.OpenSearchSinkConnector", keys: openSearchKeys, rules: searchRules, translate: (*pipeline).search, logicalTypes: always(timesAsNumber)},
 		icebergFamily("Apache Iceberg", "org.apache.iceberg.connect.IcebergSinkConnector", apacheIcebergKeys, nil),
 		icebergFamily("Tabular Iceberg", tabularClass, tabularKeys, controlGroup),
 		icebergFamily("Tabular Iceberg 0.4", tabularClass, earlyTabularKeys, controlGroup),

@@ -10,6 +10,8 @@ type keyShape struct {
 	extracted []string
 	// unsupported is a transform that refuses the connector if that uses the key.
 	unsupported *settings
+	// overridesRow is true if the mapping itself stores the key, instead of a column for each field.
+	overridesRow bool
 }
 
 func (k *keyShape) transform(s settings, class string) {
@@ -100,7 +102,7 @@ func (p *pipeline) keyFieldNames() (names []string) {
 	return names
 }
 
-// mergesKey reports whether a sink that upserts finds the fields of the record's own key by itself.
+// mergesKey reports whether the mapping can decode the record's own key together with its value.
 func (p *pipeline) mergesKey() bool {
 	return p.keys.copies == nil && len(p.keys.extracted)+len(p.extracted) == 0 && p.value.hasSchema() &&
 		p.key.hasFields() && (!p.key.usesRegistry() || p.value.usesRegistry())

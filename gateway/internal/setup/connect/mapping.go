@@ -12,10 +12,11 @@ import (
 
 // target says how a connector stores values.
 type target struct {
-	// knowsDebezium is true if it decodes Debezium's logical types.
-	knowsDebezium bool
-	// storesPlainTimes is true if it stores Connect's times as numbers, and storesFloats if it does so with decimals.
-	storesPlainTimes, storesFloats bool
+	// parsesJSON is true if text for a JSON column is a document, and dropsOffsets if the offset of
+	// text for a column without a time zone is ignored.
+	parsesJSON, dropsOffsets bool
+	// writesJSON is true if the destination has JSON, and keepsUnions if it has Avro's unions.
+	writesJSON, keepsUnions bool
 	// timestampType is the mapping's type for a timestamp.
 	timestampType string
 	// hasNoColumns is true for a sink that writes the value as one line. It only accepts the columns in meta.
@@ -31,8 +32,12 @@ type target struct {
 
 // mapping returns the keys that turn a record into the pipeline's row.
 func (p *pipeline) mapping(to target) (keys entries) {
-	p.noteFieldDifferences(to)
-	columns := slices.Concat(to.meta, p.columns(to))
+	p.noteDifferences()
+	for _, f := range p.row.fields {
+		p.refuseNamesakes(f)
+	}
+	columns, conversions := p.columns(to)
+	columns = slices.Concat(to.meta, columns)
 	m := sinks.Mapping{When: p.when(), Columns: columns}
 	p.decode(&m, to)
 	if to.nilWhen != "" {
@@ -40,24 +45,25 @@ func (p *pipeline) mapping(to target) (keys entries) {
 	}
 	keys.text("fields", m.Fields)
 	keys.text("unwrap", m.Unwrap)
-	if p.value.format == avro && m.Fields == sinks.FieldsRegistry { // the converter also keeps the branch
-		keys.text("unions", "tagged")
-	}
 	if p.value.usesRegistry() {
 		keys.text("registry", p.value.registryName())
 	} else if slices.ContainsFunc(columns, func(c sinks.Column) bool { return strings.Contains(c.Value, "decode(key)") }) {
 		keys.text("registry", p.key.registryName())
 	}
+	keys.add(p.conventions(&m, to)...)
 	keys.text("when", m.When)
 	keys.text("value", m.Value)
 	keys.text("each", m.Each)
-	keys.add(p.transformKeys(to)...)
+	keys.add(p.transformKeys()...)
 	if m.Fields+m.Unwrap == "" && len(columns) > 0 {
 		keys.text("nils", "pass")
 	}
 	keys.text("timeZone", to.timeZone)
 	if len(columns) > 0 {
-		keys.add(columnList(columns))
+		keys.add(columnList("columns", columns))
+	}
+	if len(conversions) > 0 {
+		keys.add(columnList("convert", conversions))
 	}
 	return keys
 }
@@ -94,35 +100,46 @@ func (p *pipeline) decode(m *sinks.Mapping, to target) {
 }
 
 // stored returns a field's value in the form in which the connector stores it.
-func (f *field) stored(to target) (_ value, needsColumn bool) {
-	isMoved := len(f.path) > 1 && f.name != f.naturalName
-	switch {
-	case to.storesPlainTimes && f.value.kind.isTime():
-		return f.value.plain(), true
-	case to.storesFloats && f.value.kind == decimalKind:
-		return f.value.call("float(X)", floatKind), true
-	case f.isComputed:
-		return f.value, f.mask == nil || isMoved
+func (p *pipeline) stored(f *field) (_ value, needsColumn bool) {
+	v := f.value
+	if p.types == timesAsNumber {
+		v = v.plain()
 	}
-	return f.value, isMoved || (f.shape != nil && f.shape.isDecoded && !to.knowsDebezium)
+	return v, f.isMoved() || (f.isComputed && f.mask == nil)
 }
 
-func (p *pipeline) columns(to target) (columns []sinks.Column) {
+// columns returns the entries of mapping.columns and mapping.convert.
+func (p *pipeline) columns(to target) (columns, conversions []sinks.Column) {
 	for _, f := range p.row.fields {
-		v, needsColumn := f.stored(to)
-		switch isRaw := p.writesDocuments() && !f.isComputed && f.name == f.naturalName; {
-		case to.hasNoColumns && isRaw:
+		v, needsColumn := p.stored(f)
+		canConvert := f.isConverted && !f.isMoved() && (!to.hasNoColumns || !p.writesDocuments())
+		switch {
+		case canConvert:
+			conversions = append(conversions, p.conversion(f, v, to))
+			needsColumn = false
 		case needsColumn && to.hasNoColumns:
 			p.refuse("transforms", "the field %q needs a computed column, but lines of JSON have no columns", f.name)
-		case needsColumn && !f.isComputed && f.shape != nil && f.shape.isDecoded && to.knowsDebezium:
+		case needsColumn && !f.isComputed && p.hidesPlainForm(f.shape):
 			columns = append(columns, sinks.Column{Name: f.name, Value: access("row", slices.Concat(p.extracted, f.path))})
 		case needsColumn:
 			columns = append(columns, v.column(f.name, to))
-		case slices.Contains(to.declared, f.name):
+		}
+		if !needsColumn && slices.Contains(to.declared, f.name) {
 			columns = append(columns, sinks.Column{Name: f.name})
 		}
 	}
-	return columns
+	return columns, conversions
+}
+
+func (p *pipeline) conversion(f *field, v value, to target) sinks.Column {
+	c := v.column(f.name, to)
+	if c.Type == "datetime" { // a local time is ambiguous when the clocks go back
+		c.Type = "timestamp"
+	}
+	if !p.hidesPlainForm(f.shape) {
+		c.Value = strings.ReplaceAll(c.Value, v.origin, "field")
+	}
+	return c
 }
 
 var columnTypes = map[kind]string{textKind: "string", integerKind: "int", floatKind: "float", boolKind: "bool", dateKind: "date", clockKind: "time"}
@@ -141,7 +158,7 @@ func (v value) column(name string, to target) sinks.Column {
 	return c
 }
 
-func columnList(columns []sinks.Column) tomldoc.Entry {
+func columnList(key string, columns []sinks.Column) tomldoc.Entry {
 	lines := "[\n"
 	for _, c := range columns {
 		var keys entries
@@ -151,39 +168,46 @@ func columnList(columns []sinks.Column) tomldoc.Entry {
 		keys.text("unit", string(c.Unit))
 		lines += "  " + tomldoc.Inline("", keys...).Value + ",\n"
 	}
-	return tomldoc.Literal("columns", lines+"]")
+	return tomldoc.Literal(key, lines+"]")
 }
 
-// pathOf returns a field's path as the mapping's transforms expect it.
-func (p *pipeline) pathOf(f *field) string {
-	if p.writesDocuments() {
-		return strings.Join(f.path, ".")
+// pathsOf returns a field's possible paths as the mapping's transforms expect them, the likely one first.
+func (p *pipeline) pathsOf(f *field) (paths []string) {
+	for _, path := range slices.Concat([][]string{f.path}, f.otherPaths) {
+		if !p.writesDocuments() {
+			path = slices.Concat(p.extracted, path)
+		}
+		paths = append(paths, strings.Join(path, "."))
 	}
-	return strings.Join(slices.Concat(p.extracted, f.path), ".")
+	return paths
 }
+
+func (p *pipeline) pathOf(f *field) string { return p.pathsOf(f)[0] }
 
 // transformKeys returns include, exclude, mask, rename and flatten. A column replaces the field of its name.
-func (p *pipeline) transformKeys(to target) (keys entries) {
+func (p *pipeline) transformKeys() (keys entries) {
 	r := p.row
 	var included, excluded []string
 	var masks, renames entries
 	for _, f := range r.included {
-		included = append(included, p.pathOf(f))
+		included = append(included, p.pathsOf(f)...)
 	}
 	for _, f := range r.removed {
-		excluded = append(excluded, p.pathOf(f))
+		excluded = append(excluded, p.pathsOf(f)...)
 	}
 	for _, f := range slices.Concat(r.renamedGroups, r.fields) {
-		_, needsColumn := f.stored(to)
+		_, needsColumn := p.stored(f)
 		switch {
 		case f.path == nil:
-		case len(f.path) > 1 && f.name != f.naturalName:
+		case f.isMoved():
 			excluded = append(excluded, p.pathOf(f))
 		case len(f.path) == 1 && f.name != f.path[0]:
 			renames.text(tomldoc.Key(p.pathOf(f)), f.name)
 		}
 		if f.mask != nil && !needsColumn {
-			masks.add(tomldoc.Text(tomldoc.Key(p.pathOf(f)), *f.mask))
+			for _, path := range p.pathsOf(f) {
+				masks.add(tomldoc.Text(tomldoc.Key(path), *f.mask))
+			}
 		}
 	}
 	if r.included != nil && len(included) == 0 {
@@ -197,36 +221,13 @@ func (p *pipeline) transformKeys(to target) (keys entries) {
 	return keys
 }
 
-// noteFieldDifferences reports the sampled fields that Forebay would not store as the connector does.
-func (p *pipeline) noteFieldDifferences(to target) {
-	for _, f := range p.row.fields {
-		if f.shape != nil && f.shape.lacksPlainForm && !to.knowsDebezium && f.mask == nil && !p.writesDocuments() {
-			p.refuse("value.converter", "Forebay decodes the logical type of the field %q, which the connector stores undecoded: exclude the field, or configure this sink yourself", f.name)
-		}
-		isRewritten := func(s *shape) bool { return s != f.shape && (s.isDecoded || (to.storesPlainTimes && s.kind.isTime())) }
-		if f.shape.contains(isRewritten) && !p.writesDocuments() {
-			p.notef("The times inside the field %q are written as text, whereas the connector wrote numbers.", f.name)
-		}
-		p.refuseNamesakes(f, to)
-	}
-	if p.row.sample.contains(func(s *shape) bool { return s.hasDefault }) || p.value.format == avro {
-		p.notef("If an optional field has a default in its schema, Forebay stores null as NULL. Connect stores the default instead, unless replace.null.with.default is false.")
-	}
-	if p.value.format == avro && !p.isUnwrapped {
-		p.notef("Forebay names the branch of an Avro union of several types in the member _avro_type. Confluent's converter writes a struct with one member for each branch.")
-	}
-	if p.value.format == protobuf {
-		p.notef("Forebay writes the members of a Protobuf oneof as separate fields, and wrapper types as their values. Confluent's converter nests both by default.")
-	}
-}
-
 // refuseNamesakes finds a field that the mapping would hide or replace with another one, because it ignores case and underscores.
-func (p *pipeline) refuseNamesakes(f *field, to target) {
+func (p *pipeline) refuseNamesakes(f *field) {
 	if f.path == nil {
 		return
 	}
 	for _, other := range slices.Concat(p.row.removed, p.row.fields) {
-		_, needsColumn := other.stored(to)
+		_, needsColumn := p.stored(other)
 		isKept := slices.Contains(p.row.fields, other)
 		isHidden := other.path != nil && (!isKept || other.mask != nil) && typed.Fold(p.pathOf(other)) == typed.Fold(p.pathOf(f))
 		isReplaced := isKept && needsColumn && other.path == nil && typed.Fold(other.name) == typed.Fold(f.name)

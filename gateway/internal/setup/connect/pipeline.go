@@ -14,6 +14,7 @@ type pipeline struct {
 	// originalTopic is the topic before any routing.
 	originalTopic string
 	sample        sample
+	types         logicalTypes
 
 	// isUnwrapped is true if the row is that of a change event. extracted is the path of a nested row.
 	isUnwrapped bool
@@ -35,7 +36,7 @@ type pipeline struct {
 }
 
 func (t *translation) newPipeline(s settings, topic topicName, found sample) *pipeline {
-	p := &pipeline{translation: t, settings: s, topic: topic, originalTopic: topic.text, sample: found}
+	p := &pipeline{translation: t, settings: s, topic: topic, originalTopic: topic.text, sample: found, types: t.family.typesFor(s)}
 	p.resetRow()
 	return p
 }
@@ -62,7 +63,7 @@ func (p *pipeline) originalValue(path []string, s *shape) (v value) {
 	if s != nil {
 		v.kind, v.isNarrow = s.kind, s.isNarrow
 	}
-	switch isRaw := p.writesDocuments() || (s != nil && s.isDecoded); {
+	switch isRaw := p.writesDocuments() || p.hidesPlainForm(s); {
 	case isRaw && p.rewritesDeletes != nil:
 		v.expression = access("("+p.value.decoded()+".after ?? "+p.value.decoded()+".before)", path)
 	case isRaw:
@@ -70,11 +71,16 @@ func (p *pipeline) originalValue(path []string, s *shape) (v value) {
 	default:
 		v.expression = access("row", slices.Concat(p.extracted, path))
 	}
-	if p.writesDocuments() && v.kind.isTime() {
-		v.kind = integerKind
+	if p.types == timesAsNumber && v.kind.isTime() {
+		v.isDays, v.isMillis = v.kind == dateKind, v.kind != dateKind
 	}
 	v.origin = v.expression
 	return v
+}
+
+// hidesPlainForm reports whether the mapping decodes a value that Connect's transforms see undecoded.
+func (p *pipeline) hidesPlainForm(s *shape) bool {
+	return p.types == debeziumTypes && s != nil && s.isDebeziums
 }
 
 // unwrap makes the row of a change event the value.

@@ -12,15 +12,22 @@ type field struct {
 	// path leads to it in the original row, and shape describes it there. They are nil for an inserted field.
 	path  []string
 	shape *shape
+	// otherPaths lists where else a flattened field may come from, if no sampled record has it.
+	otherPaths [][]string
 	// naturalName is the name that flattening gives a nested field.
 	naturalName string
 	value       value
 	// isComputed is true if a transform has changed the value. mask is set if that was only to replace it with text.
 	isComputed bool
 	mask       *string
+	// isConverted is true if the last change applies only to the records that have the field.
+	isConverted bool
 	// members has the expression for each part of an inserted struct.
 	members map[string]string
 }
+
+// isMoved reports whether a nested field was renamed after flattening.
+func (f *field) isMoved() bool { return len(f.path) > 1 && f.name != f.naturalName }
 
 // row follows a record's fields through a chain of transforms. It has the fields of the sample, and those that a
 // transform has named.
@@ -67,31 +74,78 @@ func (r *row) known(name string) *field {
 	return nil
 }
 
-// find returns nil if no record can have the field. It refuses a name whose origin it cannot tell.
+// find returns nil if no record can have the field. It refuses a name whose origin it cannot determine.
 func (r *row) find(s settings, key, name string) *field {
+	f := r.findAtAnyDepth(s, key, name)
+	if f != nil && len(f.otherPaths) > 0 && r.sample == nil {
+		s.refuse(key, "without a sampled record, the import cannot determine whether %q was nested before Flatten", name)
+	}
+	return f
+}
+
+// maxDelimiters bounds the paths from which Flatten can produce a name, which double with each delimiter.
+const maxDelimiters = 5
+
+// findAtAnyDepth is find for a transform that can apply to all paths from which the field may come.
+func (r *row) findAtAnyDepth(s settings, key, name string) *field {
 	if f := r.known(name); f != nil || r.gone[name] {
 		return f
 	}
-	for _, group := range r.groups {
-		if rest, isBelow := strings.CutPrefix(name, group.naturalName+r.delimiter); isBelow && (r.delimiter == "." || group.shape.is(structKind)) {
-			return r.addOriginal(name, slices.Concat(group.path, r.split(rest)))
-		}
+	if r.delimiter != "" && r.delimiter != "." && strings.Count(name, r.delimiter) > maxDelimiters {
+		s.refuse(key, "no sampled record has the field %q, and Flatten can produce its name in too many ways", name)
+		return nil
 	}
-	isAmbiguous := r.delimiter != "" && r.delimiter != "." && strings.Contains(name, r.delimiter) && r.sample == nil
-	switch path := r.split(name); {
-	case isAmbiguous:
-		s.refuse(key, "without a sampled record, the import cannot tell whether %q was nested before Flatten", name)
-	case r.included == nil && !r.gone[path[0]]:
-		return r.addOriginal(name, path)
+	paths := r.possiblePaths(name)
+	if len(paths) == 0 {
+		return nil
 	}
-	return nil
+	f := r.addOriginal(name, paths[0])
+	f.otherPaths = paths[1:]
+	return f
 }
 
-func (r *row) split(name string) []string {
-	if r.delimiter == "." {
-		return strings.Split(name, ".")
+// possiblePaths returns where a field that is not in the sample can be in the original row, the likely place first.
+func (r *row) possiblePaths(name string) (paths [][]string) {
+	for _, path := range r.splits(name) {
+		if r.included == nil && !r.gone[path[0]] && r.known(path[0]) == nil {
+			paths = append(paths, path)
+		}
 	}
-	return []string{name}
+	for _, group := range r.groups {
+		rest, isBelow := strings.CutPrefix(name, group.naturalName+r.delimiter)
+		if !isBelow {
+			continue
+		}
+		var below [][]string
+		for _, path := range r.splits(rest) {
+			below = append(below, slices.Concat(group.path, path))
+		}
+		if group.shape.is(structKind) {
+			paths = append(below, paths...)
+		} else {
+			paths = append(paths, below...)
+		}
+	}
+	return paths
+}
+
+// splits returns the paths that flattening turns into a name, the shortest first.
+func (r *row) splits(name string) [][]string {
+	switch r.delimiter {
+	case "":
+		return [][]string{{name}}
+	case ".": // a mapping's path cannot name a field that has a dot
+		return [][]string{strings.Split(name, ".")}
+	}
+	all := [][]string{{name}}
+	for at := 1; at+len(r.delimiter) < len(name); at++ {
+		if rest, isDelimiter := strings.CutPrefix(name[at:], r.delimiter); isDelimiter {
+			for _, below := range r.splits(rest) {
+				all = append(all, slices.Concat([]string{name[:at]}, below))
+			}
+		}
+	}
+	return all
 }
 
 func (r *row) remove(f *field) {
@@ -112,7 +166,7 @@ func (r *row) keepOnly(kept []*field) {
 // insert replaces a field of the same name.
 func (r *row) insert(name string, v value) {
 	if f := r.known(name); f != nil {
-		f.value, f.isComputed, f.mask = v, true, nil
+		f.value, f.isComputed, f.mask, f.isConverted = v, true, nil, false
 		return
 	}
 	r.fields = append(r.fields, &field{name: name, value: v, isComputed: true})

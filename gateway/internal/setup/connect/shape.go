@@ -37,10 +37,8 @@ type shape struct {
 	kind kind
 	// isNarrow is true for an integer or a float of at most 32 bits.
 	isNarrow bool
-	// isDecoded is true if Forebay decodes a logical type that most connectors do not know, such as Debezium's.
-	isDecoded bool
-	// lacksPlainForm is true if no expression returns the value that those connectors see.
-	lacksPlainForm bool
+	// isDebeziums is true for a time or a document that only Debezium's own connector decodes.
+	isDebeziums bool
 	// hasDefault is true for an optional field whose schema has a default.
 	hasDefault bool
 	parts      []*shape

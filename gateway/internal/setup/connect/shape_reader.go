@@ -24,16 +24,22 @@ type shapeReader struct {
 	program sinks.Mapper
 }
 
+// asConverters returns a mapping that gives the fields which Connect's transforms receive.
+func asConverters() sinks.Mapping {
+	return sinks.Mapping{Fields: sinks.FieldsRegistry, LogicalTypes: string(connectTypes), Unions: "connect", MatchFields: "name"}
+}
+
 func newShapeReader(c converter, f *config.File) shapeReader {
 	r := shapeReader{converter: c}
 	settings, isConfigured := f.Registries[c.registryName()]
 	if !c.usesRegistry() || !isConfigured {
 		return r
 	}
-	m := sinks.Mapping{Fields: sinks.FieldsRegistry, Registries: f.Registries, Registry: c.registryName()}
+	m := asConverters()
 	if c.role == "key" {
-		m.Fields, m.Value = "", "toJSON(decode(key))"
+		m = sinks.Mapping{Value: "toJSON(decode(key))"}
 	}
+	m.Registries, m.Registry = f.Registries, c.registryName()
 	if program, err := mapping.Compile(m); err == nil {
 		r.client, r.program = registry.New(c.registryName(), settings), program
 	}
@@ -74,7 +80,7 @@ func (r shapeReader) decode(ctx context.Context, rec *record.Record) (found *sha
 	}
 	found = &shape{kind: structKind}
 	for i := range rows.List[0].Fields {
-		found.parts = append(found.parts, r.shapeOfField(&rows.List[0].Fields[i]))
+		found.parts = append(found.parts, shapeOfField(&rows.List[0].Fields[i]))
 	}
 	return found, nil
 }
@@ -86,13 +92,10 @@ func (r shapeReader) decodeAvro(ctx context.Context, ref registry.Ref, payload s
 			return nil, err
 		}
 	}
-	_, schema, refused := r.client.CachedRef(ref).AppendConnect(nil, payload)
+	_, schema, refused := r.client.CachedRef(ref).As(new(asConverters()), false).AppendConnect(nil, payload)
 	var own connectSchema
 	if text, _ := json.Marshal(schema); refused == nil && json.Unmarshal(text, &own) == nil {
 		found = own.shape()
-		for i := range schema.Fields {
-			found.parts[i].lacksPlainForm = found.parts[i].isDecoded && schema.Fields[i].IsNameImplied
-		}
 	}
 	return found, nil
 }
@@ -110,14 +113,12 @@ var schemaKinds = map[colkind.Kind]kind{
 	colkind.Array: unknownKind,
 }
 
-func (r shapeReader) shapeOfField(f *typed.Field) *shape {
+func shapeOfField(f *typed.Field) *shape {
 	column := colkind.Of(f.Kind)
 	s := &shape{name: string(f.Name), kind: schemaKinds[column], isNarrow: column == colkind.Int32}
 	switch {
-	case colkind.HasDecimals(f.Kind):
-		s.kind = decimalKind
-	case r.format == jsonSchema && column == colkind.Micros: // the format date-time
-		s.kind, s.isDecoded = textKind, true
+	case column == colkind.Array:
+		s.kind = collectionKind
 	case f.Class == typed.JSON && json.Valid(f.Bytes):
 		return shapeOfJSON(s.name, f.Bytes)
 	}
@@ -147,11 +148,10 @@ var logicalKinds = map[string]kind{
 func (c *connectSchema) shape() *shape {
 	s := &shape{
 		name: c.Field, kind: cmp.Or(logicalKinds[c.Name], connectKinds[c.Type]),
-		isNarrow:   slices.Contains([]string{"int8", "int16", "int32", "float", "float32"}, c.Type),
-		isDecoded:  strings.HasPrefix(c.Name, "io.debezium.time.") || c.Name == "io.debezium.data.Json",
-		hasDefault: c.Optional && len(c.Default) > 0 && string(c.Default) != "null",
+		isNarrow:    slices.Contains([]string{"int8", "int16", "int32", "float", "float32"}, c.Type),
+		isDebeziums: strings.HasPrefix(c.Name, "io.debezium.time.") || c.Name == "io.debezium.data.Json",
+		hasDefault:  c.Optional && len(c.Default) > 0 && string(c.Default) != "null",
 	}
-	s.lacksPlainForm = c.Name == "io.debezium.data.Bits" || c.Name == "io.debezium.data.VariableScaleDecimal"
 	for i := range c.Fields {
 		s.parts = append(s.parts, c.Fields[i].shape())
 	}

@@ -11,16 +11,15 @@ import (
 // lineMapping returns the mapping of a sink that writes each value as a line.
 func (p *pipeline) lineMapping(to target) entries {
 	s := p.settings
-	to.hasNoColumns = true
+	to.hasNoColumns, to.writesJSON = true, true
 	if p.rewritesDeletes != nil {
 		p.rewritesDeletes.refuse("type", "lines of JSON cannot get the field __deleted")
 	}
 	if root := p.row.sample; root != nil && root.kind != structKind && root.kind != unknownKind && len(p.extracted) > 0 {
 		s.refuse("transforms", "the import supports ExtractField only for a field that has fields itself")
 	}
-	isRewritten := func(s *shape) bool { return s.isDecoded || s.kind.isTime() || s.kind == decimalKind }
-	if p.value.usesRegistry() && p.row.sample.contains(isRewritten) {
-		s.notef("Forebay writes times as text and decimals as numbers. The connector wrote times as numbers, and decimals in its own way, so check the queries that read them.")
+	if p.value.usesRegistry() {
+		s.notef("Forebay writes a decimal as a number, whereas the connector wrote it in base64 by default.")
 	}
 	if p.value.usesRegistry() && p.isUnwrapped {
 		s.notef("Each line also has the field _op.")

@@ -32,18 +32,21 @@ func (p *pipeline) jdbc() []sink {
 		keyMode: s.choice("pk.mode", "none", "kafka", "record_key", "record_value"), keyFieldsKey: "pk.fields", namesKafkaKey: true,
 		deletes: s.flag("delete.enabled", false), creates: s.flag("auto.create", false), evolves: s.flag("auto.evolve", false),
 	}
-	t.to.storesPlainTimes = t.kind == "sqlite"
+	if t.kind == "sqlite" {
+		p.storeDatesAsMillis()
+	}
 	if zone := s.text("db.timezone"); zone != "" && zone != "UTC" {
 		t.to.timeZone = zone
 		hasDates := slices.ContainsFunc(p.row.fields, func(f *field) bool { return f.value.kind == dateKind || f.value.kind == clockKind })
+		s.notef("The connector applied db.timezone to dates and times of day too, whereas Forebay applies it only to timestamps.")
 		if p.parsesTime || hasDates {
 			s.refuse("db.timezone", "the connector shifts dates and times of day by this zone, and parses text in UTC, which a mapping cannot do")
 		}
 	}
 	isQuoted := s.choice("quote.sql.identifiers", "always", "never") == "always" && s.flag("sql.quote.identifiers", true)
 	t.name = p.jdbcTableName(t.kind == "postgres" && !isQuoted)
-	if kept := p.findAll(s, "fields.whitelist"); len(s.list("fields.whitelist")) > 0 {
-		p.keepWithKey(t, kept)
+	if len(s.list("fields.whitelist")) > 0 {
+		p.keepWithKey(t, p.findAll(s, "fields.whitelist"))
 	}
 	if !p.value.hasFields() {
 		p.row.insert(cmp.Or(s.text("string.output.value.column.name"), "record_value"), value{expression: "value", kind: textKind})
@@ -52,6 +55,18 @@ func (p *pipeline) jdbc() []sink {
 		p.skipsDeletes = true
 	}
 	return p.tableSink(t)
+}
+
+// storeDatesAsMillis follows SQLite's driver. A mapping has no rule for that, so each date needs a column.
+func (p *pipeline) storeDatesAsMillis() {
+	for _, f := range p.row.fields {
+		if f.value.kind == dateKind {
+			f.convertTo(f.value.millis())
+		}
+	}
+	if p.value.hasSchema() {
+		p.notef("The connector stored a Date in SQLite as milliseconds. Forebay does that for the sampled fields, but stores any other Date as days.")
+	}
 }
 
 func (p *pipeline) jdbcTableName(foldsCase bool) string {
@@ -91,7 +106,7 @@ func (p *pipeline) debeziumJDBC() []sink {
 	s := p.settings
 	evolves := s.choice("schema.evolution", "none", "basic") == "basic"
 	t := jdbcTable{
-		database: p.database("connection.username"), to: target{timestampType: "datetime", knowsDebezium: true}, nameKey: "collection.name.format",
+		database: p.database("connection.username"), to: target{timestampType: "datetime"}, nameKey: "collection.name.format",
 		upserts: s.choice("insert.mode", "insert", "upsert") == "upsert",
 		keyMode: s.choice("primary.key.mode", "none", "kafka", "record_key", "record_value"), keyFieldsKey: "primary.key.fields",
 		deletes: s.flag("delete.enabled", false), creates: evolves, evolves: evolves,
@@ -99,6 +114,9 @@ func (p *pipeline) debeziumJDBC() []sink {
 	mayBeEnvelope := p.sample.isEnvelope || (!p.sample.isEnvelopeKnown && !p.isTouched && len(p.extracted) == 0)
 	if mayBeEnvelope && !p.isUnwrapped {
 		p.unwrap(s, "transforms")
+		if !p.sample.isEnvelopeKnown {
+			s.notef(`The records are assumed to be Debezium's change events. If they are flat, the sink refuses them: replace unwrap = "debezium" with "connect".`)
+		}
 		if p.blocksAtTruncate = s.flag("truncate.enabled", false); p.blocksAtTruncate {
 			s.notef("The connector empties the table at a truncate event. Forebay refuses that event instead, because it is not ordered relative to other partitions.")
 		}
@@ -140,7 +158,7 @@ func (p *pipeline) filteredFields(key string) (fields []*field) {
 		case topic != p.topic.text:
 			continue
 		}
-		if f := p.row.find(p.settings, key, name); f != nil {
+		if f := p.row.findAtAnyDepth(p.settings, key, name); f != nil {
 			fields = append(fields, f)
 		}
 	}
@@ -158,7 +176,7 @@ func (p *pipeline) keepWithKey(t jdbcTable, kept []*field) {
 	}
 	for _, name := range names {
 		if f := p.row.known(name); f != nil || t.keyMode == "record_value" || p.row.sample == nil {
-			kept = append(kept, p.row.find(p.settings, t.keyFieldsKey, name))
+			kept = append(kept, p.row.findAtAnyDepth(p.settings, t.keyFieldsKey, name))
 		}
 	}
 	p.row.keepOnly(kept)

@@ -17,7 +17,7 @@ const (
 // search translates the connectors for Elasticsearch and OpenSearch.
 func (p *pipeline) search() []sink {
 	s, out := p.settings, sink{kind: "opensearch", keys: p.searchServers()}
-	to := target{storesPlainTimes: true, storesFloats: true}
+	to := target{writesJSON: true}
 	index := p.indexName()
 	switch {
 	case strings.HasPrefix(index.text, "-") || strings.HasPrefix(index.text, "_"):

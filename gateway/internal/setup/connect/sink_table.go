@@ -50,6 +50,7 @@ func (p *pipeline) tableSink(t jdbcTable) []sink {
 			"bigint or integer for any integer, keep the case of the fields' names, and allow NULL. A new table also has the columns _topic, _partition and _offset, " +
 			"and has a primary key only if the sink upserts.")
 	}
+	t.to.parsesJSON, t.to.dropsOffsets = true, t.kind == "postgres"
 	out.mapping = p.mapping(t.to)
 	return []sink{out}
 }
@@ -64,8 +65,8 @@ func (p *pipeline) noteOperationColumn() {
 func (p *pipeline) qualified(t jdbcTable) string {
 	before, _, hasPlaceholder := strings.Cut(t.name, "{")
 	parts := strings.Split(before, ".")
-	if hasPlaceholder && strings.Contains(t.name, "}.") {
-		p.refuse(t.nameKey, "a sink cannot choose the schema for each record")
+	if strings.Contains(t.name, "}.") && t.kind != "postgres" {
+		p.refuse(t.nameKey, "a sink cannot choose the database for each record")
 	}
 	name := t.name
 	if namesDatabase := len(parts) > 2 || (len(parts) == 2 && t.kind != "postgres"); namesDatabase {
@@ -106,39 +107,51 @@ func (p *pipeline) primaryKey(t jdbcTable) []string {
 	return names
 }
 
-func (p *pipeline) recordKey(t jdbcTable, names []string) []string {
+// recordKey takes the primary key from the record's key, even if the value has fields of the same names.
+func (p *pipeline) recordKey(t jdbcTable, listed []string) []string {
 	s := p.settings
 	p.usesKey()
-	if !p.hasStructKey(true) {
-		if len(names) != 1 {
-			s.refuse(t.keyFieldsKey, "must name exactly one column, because the key is a single value")
-			return nil
-		}
-		p.keyColumn(names[0], p.keyValue())
-		return names
-	}
-	listed := names
-	if len(names) == 0 {
+	isStruct, names := p.hasStructKey(true), listed
+	if len(listed) == 0 {
 		names = p.keyFieldNames()
 	}
-	isChanged := func(name string) bool {
-		f := p.row.known(name)
-		isUndecoded := f != nil && f.shape != nil && f.shape.isDecoded && !t.to.knowsDebezium
-		return !p.row.isOriginal(name) || isUndecoded
-	}
-	if t.upserts && p.mergesKey() && !slices.ContainsFunc(names, isChanged) {
-		if len(listed) > 0 && len(listed) < len(p.keyFieldNames()) {
-			s.refuse(t.keyFieldsKey, "lists only some of the key's fields, so different records would share a row")
+	switch {
+	case !isStruct && len(listed) != 1:
+		s.refuse(t.keyFieldsKey, "must name exactly one column, because the key is a single value")
+	case p.canOverrideRow(t, names):
+		p.keys.overridesRow = true
+	case len(names) == 0:
+		s.refuse(t.keyFieldsKey, "the key's fields are not known, because no record was sampled: list them in this setting")
+	case !isStruct:
+		p.keyColumn(names[0], p.keyValue())
+	case len(names) == 1 && p.keys.copies == nil && p.sample.key == nil:
+		whole := p.keyValue()
+		p.keyColumn(names[0], whole.call(`(type(X) == "map" ? `+access("X", names)+" : X)", unknownKind))
+	default:
+		for _, name := range names {
+			p.keyColumn(name, p.keyValue(name))
 		}
+	}
+	if p.keys.overridesRow {
 		return listed
 	}
-	if len(names) == 0 {
-		s.refuse(t.keyFieldsKey, "the key's fields are not known, because no record was sampled: list them in this setting")
-	}
-	for _, name := range names {
-		p.keyColumn(name, p.keyValue(name))
-	}
 	return names
+}
+
+// canOverrideRow reports whether recordKey = "override" stores exactly these fields of the key. The
+// mapping's transforms also apply to them, whereas the connector's changed only the value.
+func (p *pipeline) canOverrideRow(t jdbcTable, names []string) bool {
+	isChanged := func(name string) bool { return !p.row.isOriginal(name) }
+	isWholeKey := len(names) >= len(p.keyFieldNames())
+	switch {
+	case !p.mergesKey() || !isWholeKey || slices.ContainsFunc(names, isChanged):
+		return false
+	case t.upserts: // it refuses a key that turns out to be longer, hidden or renamed
+		return true
+	case len(names) == 0:
+		return !p.isTouched
+	}
+	return p.sample.key.is(structKind)
 }
 
 // refuseSharedTables finds sinks with one table on a database server, which only the start of a node would reject.

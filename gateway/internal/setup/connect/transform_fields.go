@@ -11,7 +11,7 @@ import (
 func (p *pipeline) findAll(s settings, key string) (fields []*field) {
 	p.isTouched = true
 	for _, name := range s.list(key) {
-		if f := p.row.find(s, key, name); f != nil {
+		if f := p.row.findAtAnyDepth(s, key, name); f != nil {
 			fields = append(fields, f)
 		}
 	}
@@ -62,7 +62,7 @@ func (p *pipeline) maskField(s settings) {
 			f.value = was.compute("("+masked+")", was.kind)
 			f.value.isNarrow = was.isNarrow
 		}
-		f.isComputed = true
+		f.isComputed, f.isConverted = true, false
 	}
 }
 

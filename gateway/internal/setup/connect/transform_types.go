@@ -6,18 +6,16 @@ import (
 	"strings"
 )
 
-// convertible returns the field that Cast or TimestampConverter names, or nil if the records' schema lacks it.
+// convertible returns the field that Cast or TimestampConverter names, or nil if no record can have it.
 func (p *pipeline) convertible(s settings, key, name string) *field {
 	p.isTouched = true
-	isAbsent := p.row.known(name) == nil && p.row.sample != nil && p.value.hasSchema()
-	if isAbsent {
-		s.notef("%s was left out for a topic whose sampled records have no field %q.", s.prefix+key, name)
-		return nil
-	}
-	return p.row.find(s, key, name)
+	return p.row.findAtAnyDepth(s, key, name)
 }
 
-func (f *field) convertTo(v value) { f.value, f.isComputed, f.mask = v, true, nil }
+func (f *field) convertTo(v value) {
+	f.isConverted = f.path != nil && (f.isConverted || !f.isComputed)
+	f.value, f.isComputed, f.mask = v, true, nil
+}
 
 func (p *pipeline) cast(s settings) {
 	s.required("spec")
@@ -56,7 +54,10 @@ func castValue(v value, target string) (_ value, isSupported bool) {
 	case "float32", "float64":
 		return number.call("float(X)", floatKind), true
 	case "string":
-		return v.call("string(X)", textKind), !v.kind.isTime() || v.kind == dateKind
+		if v.kind == dateKind {
+			return v.millis().call(dateOfMillis, textKind), true
+		}
+		return v.call("string(X)", textKind), !v.kind.isTime()
 	case "boolean":
 		return castToBool(v), true
 	}
@@ -72,6 +73,8 @@ func castToBool(v value) value {
 	}
 	return v.plain().compute("(int(X) != 0)", boolKind)
 }
+
+const dateOfMillis = `formatTime(X, "2006-01-02")`
 
 // unixUnits has the templates that convert each precision to milliseconds, and back.
 var unixUnits = map[string]struct{ toMillis, fromMillis string }{
@@ -91,17 +94,15 @@ func (p *pipeline) convertTimestamp(s settings) {
 	if f == nil {
 		return
 	}
-	from := f.value.kind
-	if from == unknownKind && s.text("format") != "" && target != "string" {
-		from = textKind
-	}
 	var millis value
-	switch {
+	switch from := f.value.kind; {
+	case from == unknownKind:
+		millis = p.millisOfAnyType(s, f.value, cmp.Or(unit.toMillis, "X"), target != "string")
 	case from.isTime():
 		millis = f.value.millis()
 	case from == textKind:
 		millis, p.parsesTime = f.value.call("parseTime(X, LITERAL)", integerKind, goLayout(s)), true
-	case from != integerKind && from != unknownKind:
+	case from != integerKind:
 		s.refuse("field", "%q is neither a time, nor text, nor an integer", f.name)
 	case isScaled:
 		millis = f.value.compute(unit.toMillis, integerKind)
@@ -112,7 +113,7 @@ func (p *pipeline) convertTimestamp(s settings) {
 	case target == "Timestamp":
 		millis.kind, millis.isMillis = timestampKind, true
 	case target == "Date":
-		millis = millis.call(`formatTime(X, "2006-01-02")`, dateKind)
+		millis = millis.call(dateOfMillis, dateKind)
 	case target == "Time":
 		millis = millis.call(`formatTime(X, "15:04:05.000")`, clockKind)
 	case target == "string":
@@ -121,6 +122,20 @@ func (p *pipeline) convertTimestamp(s settings) {
 		millis = millis.compute(unit.fromMillis, integerKind)
 	}
 	f.convertTo(millis)
+}
+
+// millisOfAnyType decides for each record whether a field without a sample is text or a number.
+// ofNumber is the template for a number. mayHaveFormat is false if the format describes the result.
+func (p *pipeline) millisOfAnyType(s settings, v value, ofNumber string, mayHaveFormat bool) value {
+	ofText, layout := "parseTime(X)", ""
+	if mayHaveFormat && s.text("format") != "" {
+		ofText, layout, p.parsesTime = "parseTime(X, LITERAL)", goLayout(s), true
+	}
+	if p.types == timesAsNumber && p.value.hasSchema() {
+		// A small number may be the days of a date. parseTime refuses it.
+		ofNumber = "(X != 0 && abs(X) < 100000 ? parseTime(string(X)) : " + ofNumber + ")"
+	}
+	return v.compute(`(type(X) == "string" ? `+ofText+" : "+ofNumber+")", integerKind, layout)
 }
 
 // layoutParts has Go's spelling of the parts of a SimpleDateFormat.

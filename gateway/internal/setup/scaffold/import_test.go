@@ -123,7 +123,7 @@ func TestAnImportedSinkWritesWhatItsConnectorWrote(t *testing.T) {
 		"a pattern with a router":       {jdbc + "topics=\ntopics.regex=eu.*\n" + transformed(`RegexRouter regex=eu\\.(.*) replacement=$1_copy`), []string{`{"table":"People_copy"`, "topicsPattern"}},
 		"a pattern that needs a list":   {jdbc + "topics=\ntopics.regex=eu.*", []string{`table = "eu.People"`, "are NOT consumed"}},
 		"a chain":                       {jdbc + transformed("ReplaceField$Value renames=ssn:tax,home:h", "MaskField$Value fields=tax replacement=*", "Flatten$Value delimiter=_", "ReplaceField$Value renames=h_zip_code:zip"), []string{`"zip":"0150"`, `"tax":"*"`, `mask = { ssn = "*" }`}},
-		"a topic without records":       {jdbc + "topics=empty\n" + transformed("MaskField$Value fields=ssn", "Cast$Value spec=n:int32"), []string{`mask = { ssn = "" }`, "int(row.n)", "has assumed the usual types"}},
+		"a topic without records":       {jdbc + "topics=empty\n" + transformed("MaskField$Value fields=ssn", "Cast$Value spec=n:int32"), []string{`mask = { ssn = "" }`, "int(field)", "has assumed the usual types"}},
 		"a document":                    {search + "topics=eu.People\nbehavior.on.null.values=delete", []string{`"_index":"eu.people","_id":"k1"`, `"at":1772359200123`, `"born":9000`, `order = "offset"`, "deleteOnNil"}},
 		"a document without its key":    {search + plain + "key.ignore=true", []string{`"_id":"plain+0+0"`}},
 		"a document with a field's ID":  {search + plain + transformed("ValueToKey fields=id", "ExtractField$Key field=id"), []string{`"_id":"1"`}},
@@ -167,7 +167,7 @@ func TestASettingThatCannotBeTranslatedRefusesOnlyItsConnector(t *testing.T) {
 		jdbc + transformed("ReplaceField$Value exclude=_id"):                                                                 "transforms",
 		jdbc + transformed("MaskField$Value fields=home"):                                                                    "transforms.t0.fields",
 		jdbc + transformed("TimestampConverter$Value field=at target.type=string format=ww"):                                 "transforms.t0.format",
-		jdbc + "topics=empty\n" + transformed("Flatten$Value delimiter=_", "MaskField$Value fields=a_b"):                     "transforms.t1.fields",
+		jdbc + "topics=empty\n" + transformed("Flatten$Value delimiter=_", "ReplaceField$Value renames=a_b:c"):               "transforms.t1.renames",
 		jdbc + transformed("MaskField$Value fields=ssn predicate=p") + "predicates.p.type=HasHeaderKey\npredicates.p.name=h": "transforms.t0.predicate",
 		debeziumJDBC + "field.include.list=other:ssn":                                                                        "field.include.list",
 		debeziumJDBC + "field.include.list=ssn\n" + transformed("ReplaceField$Value renames=ssn:tax"):                        "field.include.list",
@@ -229,8 +229,8 @@ func TestAnImportFindsTheTypesOfEachRegistryFormat(t *testing.T) {
 		if rows := in.rows(t, result, path); !strings.Contains(rows, `{"n":0,`) {
 			t.Errorf("%s gives %s", topic, rows)
 		}
-		if text, _ := os.ReadFile(path); strings.Contains(string(text), `"tagged"`) != (topic == "avro.Avro") {
-			t.Errorf("only Avro needs tagged unions, but %s gives\n%s", topic, text)
+		if text, _ := os.ReadFile(path); strings.Contains(string(text), "unions") == (topic == "json.JsonSchema") {
+			t.Errorf("only Avro and Protobuf have unions, but %s gives\n%s", topic, text)
 		}
 	}
 }

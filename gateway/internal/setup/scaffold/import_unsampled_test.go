@@ -1,0 +1,61 @@
+package scaffold
+
+import (
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"forebay/internal/record"
+	"forebay/sinks/registry/registrytest"
+)
+
+// The expected rows follow the connectors' source code.
+func TestAnImportAlsoFitsTheRecordsThatItCouldNotSample(t *testing.T) {
+	registry := new(registrytest.Registry)
+	server := httptest.NewServer(registry)
+	t.Cleanup(server.Close)
+	const (
+		avroSchema = `{"type":"record","name":"R","fields":[{"name":"at","type":{"type":"long","logicalType":"timestamp-micros"}},` +
+			`{"name":"price","type":"double"},{"name":"choice","type":["int","string"]}]}`
+		dated     = `{"schema":{"type":"struct","fields":[{"field":"day","type":"int32","name":"org.apache.kafka.connect.data.Date"}]},"payload":{"day":9000}}`
+		jsonKeys  = "key.converter=org.apache.kafka.connect.json.JsonConverter\n"
+		byKey     = jdbc + jsonKeys + "pk.mode=record_key\n"
+		structKey = `{"schema":{"type":"struct","fields":[{"field":"id","type":"int32"},{"field":"site","type":"string"}]},"payload":{"id":7,"site":"s"}}`
+		plainKey  = `{"schema":{"type":"int32"},"payload":7}`
+	)
+	avro := "value.converter=io.confluent.connect.avro.AvroConverter\nvalue.converter.schema.registry.url=" + server.URL + "\n"
+	inAvro := string(registrytest.Avro(t, registry.Add("r", registrytest.Schema{Text: avroSchema}), map[string]any{"at": int64(5), "price": 20.0, "choice": "a"}, avroSchema))
+	withSchema, flat := `{"schema":`+personSchema+`,"payload":`+person+`}`, "Flatten$Value delimiter=_"
+	for name, c := range map[string]struct{ connector, key, value, want, lacks string }{
+		"Debezium's numbers":      {connector: jdbc, value: withSchema, want: `"at":"2026-03-01T10:00:00.123Z","born":9000`},
+		"Avro's microseconds":     {connector: jdbc + avro, value: inAvro, want: `"at":5,"price":20,"choice":{"int":null,"string":"a"}`},
+		"times in a document":     {connector: search, key: "k", value: withSchema, want: `"at":1772359200123,"born":9000`},
+		"a float in a document":   {connector: search + avro, key: "k", value: inAvro, want: `"price":20.0`},
+		"a float in a line":       {connector: objects + avro, value: inAvro, want: `"at":5,"price":20.0`},
+		"a fraction in JSON":      {connector: objects + plain, value: `{"price":20.0,"count":3}`, want: `{"count":3,"price":20.0}`},
+		"a key from the value":    {connector: jdbc + jsonKeys + "insert.mode=upsert\npk.mode=record_value\npk.fields=id\n", key: structKey, value: withSchema, want: `"id":1`, lacks: "site"},
+		"a key with fields":       {connector: byKey + "insert.mode=upsert\npk.fields=id,site\n", key: structKey, value: withSchema, want: `"id":7`},
+		"a key that is a number":  {connector: byKey + "insert.mode=upsert\npk.fields=id\n", key: plainKey, value: withSchema, want: `"id":7`},
+		"an appended key":         {connector: byKey, key: structKey, value: withSchema, want: `"id":7`},
+		"a part of that key":      {connector: byKey + "pk.fields=id\n", key: structKey, value: withSchema, want: `"id":7`, lacks: "site"},
+		"an appended number":      {connector: byKey + "pk.fields=id\n", key: plainKey, value: withSchema, want: `"id":7`},
+		"a hidden nested field":   {connector: jdbc + transformed(flat, "ReplaceField$Value exclude=home_zip_code"), value: withSchema, want: `"ssn"`, lacks: "0150"},
+		"in a renamed struct":     {connector: jdbc + transformed("ReplaceField$Value renames=home:h include=home", flat, "MaskField$Value fields=h_zip_code"), value: withSchema, want: `"h_zip_code":""`},
+		"a cast of such a field":  {connector: jdbc + transformed(flat, "Cast$Value spec=home_zip_code:int32,none:int32"), value: withSchema, want: `"home_zip_code":150`, lacks: "none"},
+		"a time that is a number": {connector: jdbc + transformed("TimestampConverter$Value field=id target.type=string format=ss unix.precision=seconds"), value: withSchema, want: `"id":"01"`},
+		"a time that is typed":    {connector: jdbc + transformed("TimestampConverter$Value field=day target.type=string format=yyyy"), value: dated, want: `"day":"1994"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := importerOf(t, map[string][]record.Record{"empty": nil})
+			result, path := in.run(t, "", c.connector+"topics=empty")
+			if r := result.Connectors[0]; !r.IsImported() {
+				t.Fatal(r.Refusals)
+			}
+			in.topics["empty"] = []record.Record{{Key: fmt.Append(nil, c.key), Value: []byte(c.value)}}
+			if rows := in.rows(t, result, path); !strings.Contains(rows, c.want) || (c.lacks != "" && strings.Contains(rows, c.lacks)) {
+				t.Errorf("got %s\nwant %s without %q, from\n%s", rows, c.want, c.lacks, written(t, path))
+			}
+		})
+	}
+}
