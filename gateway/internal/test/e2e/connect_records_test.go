@@ -42,14 +42,25 @@ type connectTopics struct {
 	// schemas, avro and plain have purchases. lake and lakeAvro do too, but their producer can pause on its own.
 	schemas, avro, plain, lake, lakeAvro, changes string
 	schemaID                                      int
+	laterTopics
 }
 
 func newConnectTopics(t *testing.T, b *broker, registryURL string) *connectTopics {
 	c := &connectTopics{b: b, schemaID: testserver.Register(t, registryURL, "purchases", registrytest.Schema{Text: purchaseAvro})}
+	c.laterTopics = newLaterTopics(t, b, registryURL)
 	for name, topic := range map[string]*string{"shop.Schemas": &c.schemas, "avro": &c.avro, "plain": &c.plain, "lake": &c.lake, "lake-avro": &c.lakeAvro, "changes": &c.changes} {
 		*topic = b.topic(name, 2)
 	}
 	return c
+}
+
+// running lists the topics whose producers continue during the switch, and pausing those for Iceberg.
+func (c *connectTopics) running() []string {
+	return []string{c.schemas, c.avro, c.plain, c.changes, c.quiet, c.quietChanges, c.growing, c.growingAvro}
+}
+
+func (c *connectTopics) pausing() []string {
+	return []string{c.lake, c.lakeAvro, c.quietLake, c.growingLake}
 }
 
 func purchase(n int) map[string]any {
@@ -82,8 +93,11 @@ func (c *connectTopics) send(n int, topics ...string) {
 			r.Value = fmt.Appendf(nil, `{"schema":{"type":"struct","fields":[%s]},"payload":%s}`, purchaseFields, plain)
 		case c.avro, c.lakeAvro:
 			r.Value = registrytest.Avro(t, c.schemaID, p, purchaseAvro)
-		case c.changes:
-			records = append(records, c.change(n)...)
+		case c.changes, c.quietChanges:
+			records = append(records, change(topic, n)...)
+			continue
+		case c.quiet, c.quietLake, c.growing, c.growingAvro, c.growingLake:
+			records = append(records, c.visit(t, topic, n))
 			continue
 		}
 		if n%4 == 0 {
@@ -97,15 +111,15 @@ func (c *connectTopics) send(n int, topics ...string) {
 }
 
 // change returns an update, or a delete with its tombstone.
-func (c *connectTopics) change(n int) []*kgo.Record {
+func change(topic string, n int) []*kgo.Record {
 	id := n % 11
 	row := fmt.Sprintf(`{"id":%d,"name":"n%d","born":%d,"seen":%d}`, id, n, 9000+n, 1772359200000123+int64(n)*1_000_001)
 	event := func(before, after, op string) *kgo.Record {
 		value := fmt.Appendf(nil, `{"schema":%s,"payload":{"before":%s,"after":%s,"source":{"table":"People"},"op":%q,"ts_ms":%d}}`, changeSchema, before, after, op, n)
-		return &kgo.Record{Topic: c.changes, Key: fmt.Appendf(nil, idKey, id), Value: value}
+		return &kgo.Record{Topic: topic, Key: fmt.Appendf(nil, idKey, id), Value: value}
 	}
 	if n%6 != 5 {
 		return []*kgo.Record{event("null", row, "u")}
 	}
-	return []*kgo.Record{event(row, "null", "d"), {Topic: c.changes, Key: fmt.Appendf(nil, idKey, id)}}
+	return []*kgo.Record{event(row, "null", "d"), {Topic: topic, Key: fmt.Appendf(nil, idKey, id)}}
 }

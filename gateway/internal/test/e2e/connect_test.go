@@ -24,8 +24,9 @@ import (
 )
 
 const (
-	// The producers write purchasesAtFirst before the first comparison, and purchasesInAll by the second.
-	purchasesAtFirst, purchasesInAll = 60, 400
+	// The producers write purchasesAtFirst before the first import, purchasesBeside before the first
+	// comparison, and purchasesInAll by the second.
+	purchasesAtFirst, purchasesBeside, purchasesInAll = 60, 90, 400
 	// drawnChains is the number of seeded chains for PostgreSQL, and drawnLakeChains that for Iceberg.
 	drawnChains, drawnLakeChains = 16, 3
 	connectPatience              = 3 * time.Minute
@@ -48,8 +49,9 @@ func TestConnectIsReplaced(t *testing.T) {
 	debezium.Needed(t)
 	beside, successor := newNewcomer(t), newNewcomer(t)
 	in := newInstallation(t, beside.b)
+	all := slices.Concat(in.topics.running(), in.topics.pausing())
 	for n := range purchasesAtFirst {
-		in.topics.send(n, in.topics.schemas, in.topics.avro, in.topics.plain, in.topics.changes, in.topics.lake, in.topics.lakeAvro)
+		in.topics.send(n, slices.DeleteFunc(slices.Clone(all), in.topics.isQuiet)...)
 	}
 	in.startConnect()
 	in.awaitFirstCommits()
@@ -58,6 +60,9 @@ func TestConnectIsReplaced(t *testing.T) {
 	beside.edit(`\[audit\]`, "[batch]\ninterval = \"500ms\"\n[audit]")
 	beside.types("forebay validate --connect")
 	beside.nodes[0].up()
+	for n := purchasesAtFirst; n < purchasesBeside; n++ {
+		in.topics.send(n, all...)
+	}
 	in.awaitGroups("connect-copy_")
 	beside.types("forebay drain")
 	in.awaitEqual(beside.nodes[0])
@@ -92,6 +97,7 @@ func newInstallation(t *testing.T, b *broker) *installation {
 	in.addTableConnectors()
 	in.addChangeConnectors()
 	in.addLakeConnectors()
+	in.addLaterConnectors()
 	in.connectors = append(in.connectors, debezium.Connector{Name: "lines", Plugin: debezium.FileSink, Set: chain{}.then("Filter", "predicate=marked").with(
 		"connector.class=FileStreamSink", "topics="+in.topics.plain, "file="+filepath.Join(in.dir, "lines"), stringKeys, "value.converter=org.apache.kafka.connect.storage.StringConverter",
 	)})
@@ -102,7 +108,7 @@ const stringKeys = "key.converter=org.apache.kafka.connect.storage.StringConvert
 
 func (in *installation) addJDBC(name, topics string, settings []string) {
 	settings = append(slices.Clone(settings), "connection.pool.min_size=1", "connection.pool.max_size=1", "connection.pool.acquire_increment=1",
-		"connection.url=jdbc:postgresql://"+in.postgres+"/postgres?connectTimeout=10") // a rewritten batch cannot have one key twice
+		"connection.url=jdbc:postgresql://"+in.postgres+"/postgres?stringtype=unspecified") // a rewritten batch cannot have one key twice
 	if topics == in.topics.avro {
 		settings = slices.Concat(settings, in.avro, []string{stringKeys})
 	}
@@ -139,21 +145,22 @@ func (in *installation) addChangeConnectors() {
 	in.addJDBC("changes_log", changes, chain{}.then(unwrap, "delete.tombstone.handling.mode=rewrite", "add.fields=source.table").with())
 }
 
+func (in *installation) addLake(name, topic string, settings ...string) {
+	in.connectors = append(in.connectors, debezium.Connector{Name: name, Plugin: debezium.IcebergSink, Set: append([]string{
+		"connector.class=org.apache.iceberg.connect.IcebergSinkConnector", "topics=" + topic, stringKeys, "value.converter.schemas.enable=" + fmt.Sprint(topic != in.topics.lake),
+		"iceberg.tables=db." + name, "iceberg.kafka.bootstrap.servers=" + in.topics.b.settings().brokers[0], "iceberg.catalog.type=rest", "iceberg.catalog.uri=" + in.catalog,
+		"iceberg.catalog.io-impl=org.apache.iceberg.hadoop.HadoopFileIO", "iceberg.tables.auto-create-enabled=true", "iceberg.tables.evolve-schema-enabled=true",
+		"iceberg.control.commit.interval-ms=2000", "iceberg.control.commit.timeout-ms=5000", "iceberg.control.topic=" + in.topics.b.topic("control-"+name, 1),
+	}, settings...)})
+}
+
 func (in *installation) addLakeConnectors() {
-	add := func(name, topic string, settings ...string) {
-		in.connectors = append(in.connectors, debezium.Connector{Name: name, Plugin: debezium.IcebergSink, Set: append([]string{
-			"connector.class=org.apache.iceberg.connect.IcebergSinkConnector", "topics=" + topic, stringKeys, "value.converter.schemas.enable=" + fmt.Sprint(topic != in.topics.lake),
-			"iceberg.tables=db." + name, "iceberg.kafka.bootstrap.servers=" + in.topics.b.settings().brokers[0], "iceberg.catalog.type=rest", "iceberg.catalog.uri=" + in.catalog,
-			"iceberg.catalog.io-impl=org.apache.iceberg.hadoop.HadoopFileIO", "iceberg.tables.auto-create-enabled=true", "iceberg.tables.evolve-schema-enabled=true",
-			"iceberg.control.commit.interval-ms=2000", "iceberg.control.commit.timeout-ms=5000", "iceberg.control.topic=" + in.topics.b.topic("control-"+name, 1),
-		}, settings...)})
-	}
-	add("lake_avro", in.topics.lakeAvro, slices.Concat(in.avro, chain{}.then("ReplaceField$Value", "exclude=secret").with("iceberg.tables.default-partition-by=bucket(id, 2),month(paid)"))...)
-	add("lake_routed", in.topics.lake, chain{}.then("ReplaceField$Value", "include=id,address,price,created").
+	in.addLake("lake_avro", in.topics.lakeAvro, slices.Concat(in.avro, chain{}.then("ReplaceField$Value", "exclude=secret").with("iceberg.tables.default-partition-by=bucket(id, 2),month(paid)"))...)
+	in.addLake("lake_routed", in.topics.lake, chain{}.then("ReplaceField$Value", "include=id,address,price,created").
 		then("TimestampConverter$Value", "field=created", "target.type=Timestamp").with("iceberg.tables=db.lake_low,db.lake_high",
 		"iceberg.tables.route-field=address.city", "iceberg.table.db.lake_low.route-regex=city[01]", "iceberg.table.db.lake_high.route-regex=city[12]")...)
 	for seed := range uint64(drawnLakeChains) {
-		add(fmt.Sprint("lake_", seed), in.topics.lake, drawChain(100+seed, false).with()...)
+		in.addLake(fmt.Sprint("lake_", seed), in.topics.lake, drawChain(100+seed, false).with()...)
 	}
 }
 
@@ -178,7 +185,8 @@ func setting(c debezium.Connector, key string) (value string) {
 // awaitFirstCommits does not wait for the end of a topic, because a connector does not commit the records that a transform drops.
 func (in *installation) awaitFirstCommits() {
 	for _, c := range in.connectors {
-		in.worker.AwaitWithin("the first commits of "+c.Name, connectPatience, func() bool { return len(in.topics.b.committed("connect-"+c.Name)) > 0 })
+		isQuiet := in.topics.isQuiet(setting(c, "topics"))
+		in.worker.AwaitWithin("the first commits of "+c.Name, connectPatience, func() bool { return isQuiet || len(in.topics.b.committed("connect-"+c.Name)) > 0 })
 	}
 }
 
@@ -306,8 +314,8 @@ func (in *installation) awaitEqual(g *gateway) {
 // stopConnectMidStream follows the steps that the import prints. Only the producers for Iceberg pause.
 func (in *installation) stopConnectMidStream() {
 	c, left := in.topics, slices.Clone(in.connectors)
-	for n := purchasesAtFirst; n < purchasesInAll; n++ {
-		c.send(n, c.schemas, c.avro, c.plain, c.changes)
+	for n := purchasesBeside; n < purchasesInAll; n++ {
+		c.send(n, c.running()...)
 		if n%5 == 0 && len(left) > 0 {
 			in.worker.Stop(left[0].Name)
 			left = left[1:]
@@ -319,7 +327,7 @@ func (in *installation) stopConnectMidStream() {
 			return err == nil && len(described["connect-"+connector.Name].Members) == 0
 		})
 	}
-	for n := purchasesAtFirst; n < purchasesInAll; n++ {
-		c.send(n, c.lake, c.lakeAvro)
+	for n := purchasesBeside; n < purchasesInAll; n++ {
+		c.send(n, c.pausing()...)
 	}
 }
