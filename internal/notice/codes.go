@@ -75,6 +75,8 @@ var (
 	AmbiguousNumbers    = ofDestination("ambiguousNumbers", "Numbers in delimited text are ambiguous")
 	AmbiguousUnion      = ofDestination("ambiguousUnion", "Branches of unions cannot be distinguished")
 	SchemaHistory       = ofDestination("schemaHistory", "Hidden fields cannot be followed through a rename")
+	DoubtfulRename      = ofDestination("doubtfulRename", "Reused Protobuf numbers are treated as renames")
+	EncryptedFields     = ofDestination("encryptedFields", "Encrypted fields are stored as ciphertext")
 	DuplicatesPossible  = ofDestination("duplicatesPossible", "Redelivered records may be duplicated")
 	ViewUnchecked       = ofDestination("viewUnchecked", "Materialized views cannot be checked")
 	PipelineRepeats     = ofDestination("pipelineRepeats", "Ingest pipelines run again on updates")

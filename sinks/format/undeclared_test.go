@@ -2,6 +2,7 @@ package format_test
 
 import (
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -67,4 +68,20 @@ func TestNestedFilesKeepTheBranchOfAUnion(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
+}
+
+func TestFilesHaveKafkaConnectsTypes(t *testing.T) {
+	const schema = `{"type":"record","name":"R","fields":[{"name":"u","type":["null","long","string"]},
+		{"name":"at","type":{"type":"long","logicalType":"timestamp-micros"}},
+		{"name":"price","type":{"type":"bytes","logicalType":"decimal","precision":64,"scale":2}}]}`
+	registry, m := servedRegistry(t)
+	m.LogicalTypes, m.Unions = "connect", "connect"
+	nested := format.Layout{Nested: true}
+	recs := recordsOf(string(rt.Frame(registry.Add("s", rt.Schema{Text: schema}), 2, 14, 2, 2, 100)))
+	written := writeDraft(t, following(t, m, nested), recs, 1<<30)
+	const want = `u.long INT64, u.string STRING, at INT64, price DECIMAL(38,2)`
+	if got := contents(t, written.files); !strings.HasPrefix(got, want) || len(written.refused) > 0 {
+		t.Errorf("the refusals are %v, and the file has\n%s\nwant\n%s", written.refused, got, want)
+	}
+	auditAgrees(t, following(t, m, nested).ReadBack(memoryFolder(written.files)), recs)
 }

@@ -137,6 +137,8 @@ func (r *evaluation) frameOf(data []byte, isKey bool) (f framed, _ bool, err err
 type cachedSchema struct {
 	ref    registry.Ref
 	schema *registry.Schema
+	// topic is the one for which the schema was confirmed.
+	topic string
 }
 
 // recentSchema is [evaluation.schema] for the mapping's own registry.
@@ -145,8 +147,8 @@ func (r *evaluation) recentSchema(id registry.Ref, isKey bool) (_ *registry.Sche
 	if isKey {
 		last = &r.lastSchemas[1]
 	}
-	if last.schema == nil || last.ref != id || last.schema.IsOutdated() {
-		last.ref = id
+	if last.schema == nil || last.ref != id || last.topic != r.rec.Topic || last.schema.IsOutdated() {
+		last.ref, last.topic = id, r.rec.Topic
 		last.schema, err = r.schema("", id, isKey)
 	}
 	return last.schema, err

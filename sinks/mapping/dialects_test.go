@@ -40,7 +40,7 @@ func TestLogicalTypesOfConnectsSchemas(t *testing.T) {
 		"org.apache.kafka.connect.data.Date":      {`"int32"`, `"int"`, "1", zigzag(1), byTypes{"date=1970-01-02", "", "int32=1"}},
 		"org.apache.kafka.connect.data.Time":      {`"int32"`, `"int"`, "1000", zigzag(1000), byTypes{"clock=00:00:01", "", "int32=1000"}},
 		"org.apache.kafka.connect.data.Decimal": {
-			`"bytes","parameters":{"scale":"2"}`, `"bytes","connect.parameters":{"scale":"2"}`, `"ZA=="`, []byte{2, 100}, byTypes{"decimal=1.00"},
+			`"bytes","parameters":{"scale":"2"}`, `"bytes","connect.parameters":{"scale":"2"}`, `"ZA=="`, []byte{2, 100}, byTypes{"decimal=1.00", "decimal(38,2)=1.00"},
 		},
 		"io.debezium.time.Date":           {`"int32"`, `"int"`, "1", zigzag(1), byTypes{"date=1970-01-02", "int32=1"}},
 		"io.debezium.time.MicroTimestamp": {`"int64"`, `"long"`, "1", zigzag(1), byTypes{"local=1970-01-01T00:00:00.000001", "int=1"}},
@@ -86,6 +86,13 @@ func TestLogicalTypesOfEachFormat(t *testing.T) {
 		"a fixed UUID": {
 			avro(`"fixed","name":"U","size":16`, "uuid", make([]byte, 16)...),
 			byTypes{`uuid="00000000-0000-0000-0000-000000000000"`, "bytes=x" + strings.Repeat("00", 16)},
+		},
+		"Connect's 64 digits": {avro(`"bytes","precision":64,"scale":1`, "decimal", 2, 5), byTypes{"decimal(64,1)=0.5", "decimal(38,1)=0.5"}},
+		"no precision":        {avro(`"bytes","scale":1`, "decimal", 2, 5), byTypes{"decimal(64,1)=0.5", "decimal(38,1)=0.5"}},
+		"only a scale": {
+			s.protobuf(`import "confluent/type/decimal.proto";
+				message M { confluent.type.Decimal x = 1 [(confluent.field_meta) = { params: [{ key: "scale", value: "1" }] }]; }`, 10, 5, 10, 1, 5, 24, 1),
+			byTypes{"decimal=0.5", "decimal(38,1)=0.5"},
 		},
 		"a list": {
 			s.avro(withField(`{"type":"array","items":`+micros+`}`), 2, 2, 0), byTypes{`micros[]=["1970-01-01T00:00:00.000001Z"]`, "int[]=[1]"},

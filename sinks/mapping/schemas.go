@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"forebay/internal/notice"
 	"forebay/sinks"
 	"forebay/sinks/mapping/internal/guard"
 	"forebay/sinks/mapping/internal/reason"
@@ -107,13 +108,33 @@ func (r *evaluation) schema(from string, id registry.Ref, isKey bool) (*registry
 		r.missing = schemaset.Unresolvable(fmt.Errorf("the mapping refers to the registry %s: %w", reason.Quote(from), err))
 		return nil, r.missing
 	}
-	schema := client.CachedRef(id)
+	use := registry.Use{Ref: id, Topic: r.rec.SourceTopic(), IsKey: isKey}
+	schema := client.CachedFor(use)
 	if schema == nil {
-		r.missing = schemaset.Unfetched(client, id)
+		r.missing = schemaset.Unfetched(client, use)
 		return nil, r.missing
 	}
 	r.noticeUnions(schema, isKey)
+	r.noticeMisreads(schema, id)
 	return r.schemas.Variant(schema, isKey), nil
+}
+
+// noticeMisreads warns if a schema's records are probably stored differently from what their producer means.
+func (r *evaluation) noticeMisreads(schema *registry.Schema, id registry.Ref) {
+	if schema.IsEncrypted() {
+		r.warn(notice.EncryptedFields, notice.Subject{}, func() (message, next string) {
+			return fmt.Sprintf("schema ID %v has an encryption rule, which Forebay does not apply, so encrypted fields are stored as ciphertext, "+
+					"and records that are encrypted as a whole cannot be decoded", id),
+				"Deliver from a topic that has the decrypted records, unless the destination should store the ciphertext"
+		})
+	}
+	if fields := schema.DoubtfulRename(); fields != "" && !r.schemas.ChoosesMatching() {
+		r.warn(notice.DoubtfulRename, notice.Subject{}, func() (message, next string) {
+			return fields + " have the same Protobuf number in different versions, so they share their column and their transforms, " +
+					"but the schema seems to come from Kafka Connect, which numbers fields by position",
+				`Set mapping.matchFields = "name" if they are different fields, or "history" if the field was renamed`
+		})
+	}
 }
 
 // host is the [registry.Host] of an evaluation.

@@ -17,6 +17,9 @@ import (
 	"forebay/sinks/registry/internal/avrofile"
 )
 
+// unstatedDigits is the precision that Confluent's converter writes for a decimal that has none.
+const unstatedDigits = 64
+
 // avroType is a node of a schema. References are resolved, so it may be a part of a cycle.
 type avroType struct {
 	kind, logical string
@@ -59,10 +62,10 @@ type avroCodec struct {
 func compileAvro(sources []source, message string, v variant) (*avroCodec, error) {
 	schema, err := parseAvro(sources, func(text string) string { return text })
 	// Java accepts defaults that do not fit their types, so registries have such schemas. Mostly
-	// they are null, and then the others are kept.
+	// they are null, and then the others are kept. It also accepts a decimal without a precision.
 	for _, onlyNull := range []bool{true, false} {
 		if schema == nil {
-			schema, _ = parseAvro(sources, func(text string) string { return withoutDefaults(text, onlyNull) })
+			schema, _ = parseAvro(sources, func(text string) string { return repaired(text, onlyNull) })
 		}
 	}
 	if schema == nil {
@@ -116,7 +119,8 @@ func parseAvro(sources []source, prepare func(string) string) (schema *avro.Sche
 	return schema, nil
 }
 
-func withoutDefaults(text string, onlyNull bool) string {
+// repaired returns a schema without its defaults, and with a precision for each decimal.
+func repaired(text string, onlyNull bool) string {
 	var tree any
 	d := json.NewDecoder(strings.NewReader(text))
 	d.UseNumber()
@@ -129,6 +133,9 @@ func withoutDefaults(text string, onlyNull bool) string {
 		case map[string]any:
 			if !onlyNull || node["default"] == nil {
 				delete(node, "default")
+			}
+			if node["logicalType"] == "decimal" && node["precision"] == nil {
+				node["precision"] = unstatedDigits
 			}
 			for _, child := range node {
 				strip(child)
@@ -225,6 +232,9 @@ func (names avroNames) build(n *avro.SchemaNode, namespace string, types dialect
 	*t = avroType{kind: n.Type, name: full, size: n.Size, digits: n.Precision, places: n.Scale, names: n.Symbols, props: n.Props}
 	if n.OkLogicalType() && decodesLogical(types, n.LogicalType) { // Avro says that an invalid one is ignored
 		t.logical = n.LogicalType
+	}
+	if t.digits == unstatedDigits && types != dialect.AllTypes && t.places <= types.DecimalDigits(0) {
+		t.digits = types.DecimalDigits(0)
 	}
 	if n.Type == "record" || n.Type == "error" {
 		t.kind, t.names = "record", nil

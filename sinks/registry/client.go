@@ -40,6 +40,8 @@ type Client struct {
 	// earlier one, because a reloaded mapping may hide a field under a name that was registered since.
 	generation     uint64
 	followsRenames bool
+	// assumesContext is true if nothing in the settings names the context.
+	assumesContext bool
 
 	// turn lets one lookup run at a time. Its holder owns server and failedAt, which are not shared, so
 	// that one sink's unknown schema ID does not delay the other sinks.
@@ -53,7 +55,8 @@ func New(name string, settings sinks.Registry) *Client {
 	cache := cacheOf(settings)
 	return &Client{
 		name: name, context: "." + strings.TrimPrefix(settings.Context, "."), cache: cache, generation: settings.Pool.Generation(),
-		turn: make(chan struct{}, 1), server: server{settings: settings, pace: cache.pace},
+		assumesContext: settings.Context == "" && !hasContextInURL(settings.URLs),
+		turn:           make(chan struct{}, 1), server: server{settings: settings, pace: cache.pace},
 	}
 }
 
@@ -70,9 +73,11 @@ func (c *Client) Fetch(ctx context.Context, id int) error { return c.FetchRef(ct
 
 // FetchRef is Fetch for an id or a GUID.
 func (c *Client) FetchRef(ctx context.Context, r Ref) error {
-	return c.lookUp(ctx, func() error {
-		return c.cache.schemaLookups.do(ctx, c.keyOf(r), func() error { return c.fetch(ctx, r) })
-	})
+	return c.lookUp(ctx, func() error { return c.fetchOnce(ctx, r) })
+}
+
+func (c *Client) fetchOnce(ctx context.Context, r Ref) error {
+	return c.cache.schemaLookups.do(ctx, c.keyOf(r), func() error { return c.fetch(ctx, r) })
 }
 
 func (c *Client) fetch(ctx context.Context, r Ref) error {
@@ -149,6 +154,7 @@ type source struct {
 	Schema     string      `json:"schema"`
 	Type       Format      `json:"schemaType"`
 	References []reference `json:"references"`
+	Rules      ruleSet     `json:"ruleSet"`
 	// name is the name under which another schema refers to this one.
 	name string
 }
@@ -205,7 +211,7 @@ func (c *Client) load(ctx context.Context, main lookup) (_ *Schema, named refere
 	if err != nil {
 		return nil, named, unusableError{fmt.Errorf("returned %s, which Forebay cannot read: %w", what, err)}
 	}
-	s.text = text
 	last := sources[len(sources)-1]
+	s.text, s.source, s.encrypted = text, last.Schema, last.Rules.encrypts()
 	return s, reference{Subject: last.Subject, Version: last.Version}, nil
 }

@@ -63,11 +63,14 @@ func (r reference) in(context string) lookup {
 	}
 }
 
+func hasContextInURL(urls []string) bool {
+	return slices.ContainsFunc(urls, func(u string) bool { return strings.Contains(u, "/contexts/") })
+}
+
 // checkContext objects to a subject that the registry has found in another context. It searches
 // them all for a subject, but not for an id. So the records would get other schemas.
 func (c *Client) checkContext(asked lookup, subject string) error {
-	inURL := slices.ContainsFunc(c.server.settings.URLs, func(u string) bool { return strings.Contains(u, "/contexts/") })
-	if found := ContextOf(subject); found != "" && found != asked.context && !inURL {
+	if found := ContextOf(subject); found != "" && found != asked.context && !hasContextInURL(c.server.settings.URLs) {
 		return fmt.Errorf("has %s only in context %q, which uses separate schema IDs: set subject = %q", asked.what, found, subject)
 	}
 	return nil

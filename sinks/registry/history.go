@@ -28,12 +28,18 @@ type history struct {
 	newest map[string]int
 	// unlisted is true if the registry has not listed the schema's other versions.
 	unlisted bool
-	outdated atomic.Bool
+	// doubtfulRename is the result of [Schema.DoubtfulRename].
+	doubtfulRename string
+	outdated       atomic.Bool
 }
 
 // LacksHistory tells whether the registry has refused to list the other versions of the schema. Only
 // the aliases of Avro then reveal that a field was renamed.
 func (s *Schema) LacksHistory() bool { return s.unlisted }
+
+// DoubtfulRename describes two Protobuf fields that count as one because they have the same number,
+// although Kafka Connect seems to have numbered them by position. Otherwise it returns "".
+func (s *Schema) DoubtfulRename() string { return s.doubtfulRename }
 
 // IsOutdated tells whether the schema has been removed from the cache, for example because a newer
 // version may rename its fields. The schema still decodes correctly.
@@ -63,15 +69,16 @@ func (c *Client) addHistory(ctx context.Context, s *Schema, named reference) err
 	}
 	s.unlisted = len(s.newest) == 0
 	s.renames.Merge(own.Aliases())
+	s.doubtfulRename = s.findDoubtfulRename()
 	return nil
 }
 
 // placesOf returns the versions as which a schema is registered, one for each subject.
 func (c *Client) placesOf(ctx context.Context, r Ref, named reference) (places []reference, err error) {
-	if !r.ByGUID {
-		l := r.in(c.context)
-		path, query, _ := strings.Cut(l.path, "?")
-		places, err = getList[reference](ctx, &c.server, path+"/versions?"+strings.TrimSuffix("deleted=true&"+query, "&"), "the subjects of "+l.what)
+	if r.ByGUID {
+		places, err = c.versionsOfGUID(ctx, r)
+	} else {
+		places, err = c.versionsOf(ctx, r.in(c.context))
 	}
 	switch {
 	case err != nil && !errors.Is(err, errNotListed):
@@ -86,9 +93,43 @@ func (c *Client) placesOf(ctx context.Context, r Ref, named reference) (places [
 	return places[:min(len(places), maxSubjects)], nil
 }
 
+func (c *Client) versionsOf(ctx context.Context, id lookup) ([]reference, error) {
+	path, query, _ := strings.Cut(id.path, "?")
+	return getOptional[[]reference](ctx, &c.server, path+"/versions?"+strings.TrimSuffix("deleted=true&"+query, "&"), "the subjects of "+id.what)
+}
+
+// contextID is the ID that a schema has in one context.
+type contextID struct {
+	Context string
+	ID      int
+}
+
+// versionsOfGUID includes all contexts, because a GUID does not say which one the producer uses.
+func (c *Client) versionsOfGUID(ctx context.Context, guid Ref) (all []reference, _ error) {
+	l := guid.in(c.context)
+	ids, err := getOptional[[]contextID](ctx, &c.server, l.path+"/ids", "the IDs of "+l.what)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range ids[:min(len(ids), maxSubjects)] {
+		within := "." + strings.TrimPrefix(id.Context, ".")
+		versions, err := c.versionsOf(ctx, Ref{ID: id.ID}.in(within))
+		if err != nil && !errors.Is(err, errNotListed) {
+			return nil, err
+		}
+		for _, version := range versions {
+			if within != c.context && ContextOf(version.Subject) == "" {
+				version.Subject = ":" + within + ":" + version.Subject
+			}
+			all = append(all, version)
+		}
+	}
+	return all, nil
+}
+
 func (c *Client) addSubject(ctx context.Context, s *Schema, own reference) error {
 	subject := qualify(own.Subject, c.context)
-	numbers, err := getList[int](ctx, &c.server, "/subjects/"+url.PathEscape(subject)+"/versions?deleted=true", fmt.Sprintf("the versions of subject %q", subject))
+	numbers, err := getOptional[[]int](ctx, &c.server, "/subjects/"+url.PathEscape(subject)+"/versions?deleted=true", fmt.Sprintf("the versions of subject %q", subject))
 	if err != nil {
 		return err
 	}

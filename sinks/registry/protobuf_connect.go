@@ -3,6 +3,7 @@ package registry
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/dialect"
 	"forebay/sinks/internal/envelope"
+	"forebay/sinks/registry/internal/lineage"
 )
 
 // connectTime is a message that Confluent's converter turns into one of Kafka Connect's time types.
@@ -155,4 +157,23 @@ func (o oneofStruct) moveFrom(m protoreflect.Message, fields map[string]any) any
 		return nil
 	}
 	return members
+}
+
+// connectMessage matches the names that Debezium gives its schemas, and that the converter gives to a schema
+// without a name.
+var connectMessage = regexp.MustCompile(`^(Key|Value|Envelope|ConnectDefault\d+)$`)
+
+func (s *Schema) findDoubtfulRename() string {
+	c, isProtobuf := s.codec.(*protobufCodec)
+	if !isProtobuf || c.file.Messages().Len() == 0 || !connectMessage.MatchString(string(c.file.Messages().Get(0).Name())) {
+		return ""
+	}
+	for _, message := range s.outline() {
+		for _, f := range message.Fields {
+			if names := s.renames[lineage.Member{Type: message.FullName, Field: f.Name}]; len(names) > 0 {
+				return fmt.Sprintf("the fields %q and %q of %s", f.Name, names[0], message.FullName)
+			}
+		}
+	}
+	return ""
 }

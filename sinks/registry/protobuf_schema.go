@@ -147,7 +147,7 @@ func messageKind(f protoreflect.FieldDescriptor, types dialect.Types) string {
 	case knownDate:
 		return sinks.KindDate
 	case knownDecimal:
-		return decimalKind(f)
+		return decimalKind(f, types)
 	default:
 		return kindJSON
 	}
@@ -168,7 +168,7 @@ func fieldOptions(f protoreflect.FieldDescriptor) protoreflect.Message {
 
 // decimalKind reads precision and scale from the option confluent.field_meta, where Kafka Connect
 // puts them.
-func decimalKind(f protoreflect.FieldDescriptor) string {
+func decimalKind(f protoreflect.FieldDescriptor, types dialect.Types) string {
 	kind := sinks.KindDecimal
 	fieldOptions(f).Range(func(option protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		if option.FullName() != "confluent.field_meta" || option.Message() == nil || option.IsList() {
@@ -181,9 +181,9 @@ func decimalKind(f protoreflect.FieldDescriptor) string {
 		number := func(key string) (int, error) {
 			return strconv.Atoi(v.Message().Get(params).Map().Get(protoreflect.ValueOfString(key).MapKey()).String())
 		}
-		digits, err1 := number("precision")
-		places, err2 := number("scale")
-		if err1 == nil && err2 == nil && digits > 0 && places >= 0 && places <= digits {
+		stated, _ := number("precision")
+		places, err := number("scale")
+		if digits := types.DecimalDigits(stated); err == nil && digits > 0 && places >= 0 && places <= digits {
 			kind = sinks.DecimalKind(digits, places)
 		}
 		return false

@@ -70,6 +70,10 @@ type Schema struct {
 	codec codec
 	// text is the size of the sources, in bytes.
 	text int
+	// source is the text of the schema itself, as a registry has returned it.
+	source    string
+	encrypted bool
+	confirmed *confirmedUses
 	// guid is set if the schema was fetched by it.
 	guid Ref
 	// file is set if the schema comes from a file instead of a registry.
@@ -139,7 +143,7 @@ func compile(sources []source, avroMessage string) (s *Schema, err error) {
 		}
 	}()
 	main := sources[len(sources)-1]
-	s = &Schema{ID: main.ID, Format: cmp.Or(main.Type, Avro), variants: new(variants), history: new(history)}
+	s = &Schema{ID: main.ID, Format: cmp.Or(main.Type, Avro), confirmed: new(confirmedUses), variants: new(variants), history: new(history)}
 	switch s.Format {
 	case Avro:
 		s.codec, err = compileAvro(sources, avroMessage, variant{})

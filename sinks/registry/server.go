@@ -53,8 +53,9 @@ func (s *server) get(ctx context.Context, path, what string) (found source, err 
 	return found, err
 }
 
-// getList fetches a list. Its error is errNotListed unless the cause may be temporary.
-func getList[T reference | int](ctx context.Context, s *server, path, what string) (list []T, err error) {
+// getOptional fetches something that a registry need not provide, such as a list. Its error is
+// errNotListed unless the cause may be temporary.
+func getOptional[T any](ctx context.Context, s *server, path, what string) (found T, err error) {
 	err = s.askAll(ctx, path, what, func(status int, body []byte) error {
 		isTemporary := status == http.StatusUnauthorized || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests ||
 			(status >= http.StatusInternalServerError && status != http.StatusNotImplemented)
@@ -62,15 +63,15 @@ func getList[T reference | int](ctx context.Context, s *server, path, what strin
 			_, err := parseAnswer(status, body)
 			return err
 		}
-		if status != http.StatusOK || json.Unmarshal(body, &list) != nil {
+		if status != http.StatusOK || json.Unmarshal(body, &found) != nil {
 			return errNotThere
 		}
 		return nil
 	})
 	if errors.Is(err, ErrUnknown) {
-		return nil, errNotListed
+		return *new(T), errNotListed
 	}
-	return list, err
+	return found, err
 }
 
 // askAll asks each server in turn, until one has what is asked for. A replica may lag, so "unknown"

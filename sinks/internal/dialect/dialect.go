@@ -31,6 +31,17 @@ const (
 	ConnectNumbers Types = "numbers"
 )
 
+// DecimalDigits returns the precision of a decimal for which a schema states some digits, or 0 if it states
+// none. Sink connectors still store a decimal if there are none, so it gets the most digits that Parquet
+// and Iceberg allow.
+func (t Types) DecimalDigits(stated int) int {
+	const most = 38
+	if stated == 0 && t != AllTypes {
+		return most
+	}
+	return stated
+}
+
 // Unions is the form of a value that may have one of several types.
 type Unions string
 

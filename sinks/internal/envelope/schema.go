@@ -189,7 +189,8 @@ func (s *Schema) interpret(types dialect.Types) (err error) {
 		if s.size, err = strconv.Atoi(s.Parameters["scale"]); err != nil {
 			return errors.New("the schema does not specify the decimal's scale")
 		}
-		if digits, _ := strconv.Atoi(s.Parameters["connect.decimal.precision"]); s.size >= 0 && digits >= max(1, s.size) {
+		stated, _ := strconv.Atoi(s.Parameters["connect.decimal.precision"])
+		if digits := types.DecimalDigits(stated); s.size >= 0 && digits >= max(1, s.size) {
 			s.kind = sinks.DecimalKind(digits, s.size)
 		}
 	case asBits:

@@ -33,11 +33,12 @@ type mappingIdentity struct {
 	Checksum        uint32 `json:"sum"`
 	AcceptUndecoded bool   `json:"acceptUndecoded,omitempty"`
 	Unions          string `json:"unions,omitempty"`
+	MatchFields     string `json:"matchFields,omitempty"`
 }
 
 func identityOf(c *config.Sink) mappingIdentity {
 	m := cmp.Or(c.Mapping, &sinks.Mapping{})
-	return mappingIdentity{checksumOf(c), m.AcceptUndecoded, m.Unions}
+	return mappingIdentity{checksumOf(c), m.AcceptUndecoded, m.Unions, m.MatchFields}
 }
 
 func (n storedNotices) isEmpty() bool {

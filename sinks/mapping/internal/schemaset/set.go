@@ -149,5 +149,8 @@ func (s *Set) Variant(schema *registry.Schema, isKey bool) *registry.Schema {
 // Dialect returns the mapping's dialect.
 func (s *Set) Dialect() dialect.Dialect { return dialect.Of(&s.settings) }
 
+// ChoosesMatching reports whether the mapping specifies how to match fields.
+func (s *Set) ChoosesMatching() bool { return s.settings.MatchFields != "" }
+
 // ChoosesUnions reports whether the mapping specifies how to store unions.
 func (s *Set) ChoosesUnions() bool { return s.settings.Unions != "" }

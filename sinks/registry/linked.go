@@ -1,0 +1,104 @@
+package registry
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"sync"
+)
+
+// maxConfirmed bounds the topics that one schema remembers.
+const maxConfirmed = 10_000
+
+// Use is a topic's use of a schema for its keys or its values.
+type Use struct {
+	Ref   Ref
+	Topic string
+	IsKey bool
+}
+
+// subject is the one that Confluent's serializers use by default.
+func (u Use) subject() string {
+	if u.IsKey {
+		return u.Topic + "-key"
+	}
+	return u.Topic + "-value"
+}
+
+// confirmedUses has the uses of a schema for which no other context has a different schema of that ID.
+type confirmedUses struct {
+	mu   sync.RWMutex
+	uses map[Use]bool
+}
+
+func (c *confirmedUses) has(u Use) bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.uses[u]
+}
+
+func (c *confirmedUses) add(u Use) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.uses == nil || len(c.uses) == maxConfirmed {
+		c.uses = map[Use]bool{}
+	}
+	u.Topic = strings.Clone(u.Topic)
+	c.uses[u] = true
+}
+
+// CachedFor is [Client.CachedRef], but also returns nil if [Client.FetchFor] has yet to confirm the use.
+func (c *Client) CachedFor(u Use) *Schema {
+	if s := c.CachedRef(u.Ref); s != nil && (!c.mayBeLinked(u) || s.confirmed.has(u)) {
+		return s
+	}
+	return nil
+}
+
+// FetchFor is [Client.FetchRef] for the records of a topic. If the settings name no context, it fails if
+// Confluent's deserializer would find a different schema for that topic in another context.
+func (c *Client) FetchFor(ctx context.Context, u Use) error {
+	return c.lookUp(ctx, func() error {
+		err := c.fetchOnce(ctx, u.Ref)
+		switch s := c.CachedRef(u.Ref); {
+		case !c.mayBeLinked(u):
+			return err
+		case errors.Is(err, ErrUnknown):
+			return cmp.Or(c.checkOtherContexts(ctx, u, ""), err)
+		case err != nil || s == nil || s.confirmed.has(u): // the caller asks again for an evicted schema
+			return err
+		default:
+			if _, isRegistered := s.newest[u.subject()]; !isRegistered {
+				err = c.checkOtherContexts(ctx, u, s.source)
+			}
+			if err == nil {
+				s.confirmed.add(u)
+			}
+			return err
+		}
+	})
+}
+
+func (c *Client) mayBeLinked(u Use) bool { return c.assumesContext && !u.Ref.ByGUID && u.Topic != "" }
+
+// checkOtherContexts asks for an ID together with a subject, for which the registry searches all contexts.
+// own is the text of that ID in the default context, or "".
+func (c *Client) checkOtherContexts(ctx context.Context, u Use, own string) error {
+	what := fmt.Sprintf("schema ID %v for subject %q", u.Ref, u.subject())
+	found, err := getOptional[source](ctx, &c.server, u.Ref.in(defaultContext).path+"?subject="+url.QueryEscape(u.subject()), what)
+	switch {
+	case errors.Is(err, errNotListed), err == nil && (found.Schema == own || found.Schema == ""):
+		return nil
+	case err != nil:
+		return err
+	}
+	other := ContextOf(found.Subject)
+	if other == "" && own == "" { // the default context lacks only a reference of the schema
+		return nil
+	}
+	return fmt.Errorf(`has %s in another context, and the default context does not have the same schema under that ID: `+
+		`set context = %q in [registries.%s], or context = "." if the producers use the default context`, what, cmp.Or(other, ".NAME"), c.name)
+}
