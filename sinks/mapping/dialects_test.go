@@ -194,6 +194,7 @@ func TestOneofsInConnectsForm(t *testing.T) {
 
 func TestConnectsUnionsRevealNoHiddenField(t *testing.T) {
 	s := newShop(t)
+	const containers = `[{"type":"array","items":"string"},{"type":"map","values":"string"},"string"]`
 	inner, oneof := s.avro(withField(movement), 2, 100), s.protobufOf("p", payProto, `{"card":"x"}`)
 	event := s.avro(avroRecord("E", `{"name":"op","type":"string"}`, `{"name":"after","type":["null",`+withField(movement)+`]}`), 2, 'c', 2, 2, 100)
 	for name, c := range map[string]struct {
@@ -201,11 +202,16 @@ func TestConnectsUnionsRevealNoHiddenField(t *testing.T) {
 		value  []byte
 		want   string
 	}{
-		"a field":       {mapping.Config{Exclude: []string{"x.cents"}}, inner, `also list "x.Deposited.cents", "x.Withdrawn.cents"`},
-		"one branch":    {mapping.Config{Exclude: []string{"x.cents", "x.deposited"}}, inner, `also list "x.Withdrawn.cents"`},
-		"all branches":  {mapping.Config{Exclude: []string{"x.cents", "x.Deposited", "x.Withdrawn.cents"}}, inner, `{"x":{"Withdrawn":{}}}`},
-		"the top":       {mapping.Config{Mask: sinks.FieldTexts{"cents": "*"}}, s.avro(movement, 2, 100), `"Withdrawn.cents"`},
-		"JSON text":     {mapping.Config{Exclude: []string{"x.ssn"}}, s.avro(withField(`["int","string"]`), 0, 2), `also list "x.string.ssn"`},
+		"a field":      {mapping.Config{Exclude: []string{"x.cents"}}, inner, `also list "x.Deposited.cents", "x.Withdrawn.cents"`},
+		"one branch":   {mapping.Config{Exclude: []string{"x.cents", "x.deposited"}}, inner, `also list "x.Withdrawn.cents"`},
+		"all branches": {mapping.Config{Exclude: []string{"x.cents", "x.Deposited", "x.Withdrawn.cents"}}, inner, `{"x":{"Withdrawn":{}}}`},
+		"the top":      {mapping.Config{Mask: sinks.FieldTexts{"cents": "*"}}, s.avro(movement, 2, 100), `"Withdrawn.cents"`},
+		"JSON text":    {mapping.Config{Exclude: []string{"x.ssn"}}, s.avro(withField(`["int","string"]`), 0, 2), `also list "x.string.ssn"`},
+		"a named list": {mapping.Config{Exclude: []string{"x.array.ssn"}}, s.avro(withField(containers), 0, 0), `{"x":{"array":[],"map":null,"string":null}}`},
+		"a branch's name": {
+			mapping.Config{Exclude: []string{"x.card"}},
+			s.avro(withField("["+avroRecord("Card")+","+avroRecord("Bank", `{"name":"card","type":"int"}`)+"]"), 2, 2), `also list "x.Bank.card"`,
+		},
 		"a recursion":   {mapping.Config{Exclude: []string{"x.R.x.x"}}, s.avro(withField(`["int","R"]`), 0, 2), `also list "x.R.x.R.x"`},
 		"an envelope":   {mapping.Config{Unwrap: "debezium", Hash: []string{"x.cents"}, HashKey: "0123456789abcdef0123456789abcdef"}, event, `"x.Withdrawn.cents"`},
 		"a oneof":       {mapping.Config{Exclude: []string{"card"}}, oneof, `also list "pay_0.card"`},

@@ -10,6 +10,7 @@ import (
 
 	"forebay/internal/base/shared"
 	"forebay/sinks"
+	"forebay/sinks/registry/internal/flights"
 	"forebay/sinks/registry/internal/lineage"
 )
 
@@ -30,8 +31,8 @@ type cache struct {
 	settings sinks.Registry
 	pace     *rate.Limiter
 
-	schemaLookups  flights[schemaKey]
-	outlineLookups flights[reference]
+	schemaLookups  flights.Group[schemaKey]
+	outlineLookups flights.Group[reference]
 
 	mu      sync.RWMutex
 	schemas map[schemaKey]*entry

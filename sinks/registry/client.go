@@ -77,7 +77,7 @@ func (c *Client) FetchRef(ctx context.Context, r Ref) error {
 }
 
 func (c *Client) fetchOnce(ctx context.Context, r Ref) error {
-	return c.cache.schemaLookups.do(ctx, c.keyOf(r), func() error { return c.fetch(ctx, r) })
+	return c.cache.schemaLookups.Do(ctx, c.keyOf(r), func() error { return c.fetch(ctx, r) })
 }
 
 func (c *Client) fetch(ctx context.Context, r Ref) error {

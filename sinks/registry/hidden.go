@@ -61,7 +61,7 @@ func (h *HiddenPaths) check(root level) error {
 		root = root.parts[i].open()
 	}
 	for _, path := range h.Paths {
-		if escaped := slices.DeleteFunc(root.longerPaths(strings.Split(path, "."), nil, false), h.hides); len(escaped) > 0 {
+		if escaped := slices.DeleteFunc(pathWalk{left: strings.Split(path, ".")}.longerPaths(root), h.hides); len(escaped) > 0 {
 			return fmt.Errorf(`the path %q in mapping.exclude, mask or hash leads into a union, whose branches have their own names under unions = "connect", `+
 				"so the field would not be hidden: also list %s", path, `"`+strings.Join(escaped, `", "`)+`"`)
 		}
@@ -79,33 +79,52 @@ func (h *HiddenPaths) hides(path string) bool {
 
 func isSameName(a, b string) bool { return typed.Fold(a) == typed.Fold(b) }
 
-// longerPaths follows steps from the value at a path, and returns the paths that it can complete only by
-// adding the steps of unions. isLonger is true if the path already has such a step.
-func (l level) longerPaths(steps, path []string, isLonger bool) (found []string) {
+// pathWalk follows a path through a type.
+type pathWalk struct {
+	// done has the steps to the current value, and left those that remain.
+	done, left []string
+	// isLonger is true if done has a step of a union, which the path lacks.
+	isLonger bool
+	// namesBranch is true if the path may already be in Connect's form. It then counts only where it also
+	// names declared fields, because any path matches the keys of a map or the members of a document.
+	namesBranch bool
+}
+
+// longerPaths returns the paths that the walk can complete only by adding the steps of unions.
+func (w pathWalk) longerPaths(l level) (found []string) {
 	mayBeDocument := l.kind == kindString || l.kind == kindJSON // transforms also apply within JSON text
 	switch {
-	case len(steps) == 0 || mayBeDocument:
-		if isLonger {
-			return []string{strings.Join(slices.Concat(path, steps), ".")}
-		}
+	case len(w.left) > 0 && w.namesBranch && (mayBeDocument || l.kind == typed.KindMap):
 		return nil
-	case l.kind == typed.KindList:
-		return l.parts[0].open().longerPaths(steps, path, isLonger)
-	case l.kind == typed.KindMap:
-		return l.parts[1].open().longerPaths(steps[1:], slices.Concat(path, steps[:1]), isLonger)
-	}
-	isNext := func(p part) bool {
-		return isSameName(p.name, steps[0]) || slices.ContainsFunc(p.aliases, func(alias string) bool { return isSameName(alias, steps[0]) })
-	}
-	namesPart := slices.ContainsFunc(l.parts, isNext)
-	for _, p := range l.parts {
-		if isNext(p) {
-			found = append(found, p.open().longerPaths(steps[1:], slices.Concat(path, steps[:1]), isLonger)...)
+	case len(w.left) == 0 || mayBeDocument:
+		if w.isLonger {
+			found = append(found, strings.Join(slices.Concat(w.done, w.left), "."))
 		}
-		// A step that names a branch is not meant for the JSON in the text of another branch.
-		if p.isOfUnion && (!namesPart || len(p.open().parts) > 0) {
-			found = append(found, p.open().longerPaths(steps, slices.Concat(path, []string{p.name}), true)...)
+		return found
+	case l.kind == typed.KindList:
+		return w.longerPaths(l.parts[0].open())
+	case l.kind == typed.KindMap:
+		return w.step().longerPaths(l.parts[1].open())
+	}
+	namesBranch := w.namesBranch || slices.ContainsFunc(l.parts, func(p part) bool { return p.isOfUnion && w.leadsTo(p) })
+	for _, p := range l.parts {
+		if w.leadsTo(p) {
+			found = append(found, w.step().longerPaths(p.open())...)
+		}
+		if p.isOfUnion {
+			within := pathWalk{done: slices.Concat(w.done, []string{p.name}), left: w.left, isLonger: true, namesBranch: namesBranch}
+			found = append(found, within.longerPaths(p.open())...)
 		}
 	}
 	return found
+}
+
+func (w pathWalk) step() pathWalk {
+	w.done, w.left = slices.Concat(w.done, w.left[:1]), w.left[1:]
+	return w
+}
+
+func (w pathWalk) leadsTo(p part) bool {
+	isNext := func(name string) bool { return isSameName(name, w.left[0]) }
+	return isNext(p.name) || slices.ContainsFunc(p.aliases, isNext)
 }

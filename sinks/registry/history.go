@@ -151,7 +151,7 @@ func (c *Client) addSubject(ctx context.Context, s *Schema, own reference) error
 
 // outlineOf returns nil for a version that is gone or unreadable, because no record needs it.
 func (c *Client) outlineOf(ctx context.Context, version reference) (o lineage.Outline, err error) {
-	err = c.cache.outlineLookups.do(ctx, version, func() error {
+	err = c.cache.outlineLookups.Do(ctx, version, func() error {
 		var known bool
 		if o, known = c.cache.outline(version); known {
 			return nil

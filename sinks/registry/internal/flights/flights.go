@@ -1,4 +1,5 @@
-package registry
+// Package flights joins concurrent lookups of the same key.
+package flights
 
 import (
 	"context"
@@ -6,8 +7,8 @@ import (
 	"sync"
 )
 
-// flights lets only one lookup of each key run at a time, while lookups of other keys continue.
-type flights[K comparable] struct {
+// Group lets only one lookup of each key run at a time, while lookups of other keys continue.
+type Group[K comparable] struct {
 	mu      sync.Mutex
 	running map[K]*flight
 }
@@ -18,10 +19,10 @@ type flight struct {
 	err error
 }
 
-// do runs look, which must first check the cache. If the key is already being looked up, it waits for
+// Do runs look, which must first check the cache. If the key is already being looked up, it waits for
 // that lookup, and shares its failure. An unresponsive registry would otherwise cost one timeout for
 // each waiting client in turn.
-func (f *flights[K]) do(ctx context.Context, key K, look func() error) error {
+func (f *Group[K]) Do(ctx context.Context, key K, look func() error) error {
 	for {
 		current, isOwn := f.join(key)
 		if isOwn {
@@ -38,7 +39,7 @@ func (f *flights[K]) do(ctx context.Context, key K, look func() error) error {
 	}
 }
 
-func (f *flights[K]) join(key K) (_ *flight, isOwn bool) {
+func (f *Group[K]) join(key K) (_ *flight, isOwn bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if current := f.running[key]; current != nil {
@@ -51,7 +52,7 @@ func (f *flights[K]) join(key K) (_ *flight, isOwn bool) {
 	return f.running[key], true
 }
 
-func (f *flights[K]) lead(ctx context.Context, key K, own *flight, look func() error) error {
+func (f *Group[K]) lead(ctx context.Context, key K, own *flight, look func() error) error {
 	defer func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
