@@ -21,6 +21,7 @@ func TestAttemptsOfADSN(t *testing.T) {
 	for dsn, want := range map[string]string{
 		jdbc + "reWriteBatchedInserts=true":                                          "a:5432 tls a:5432",
 		jdbc + "ssl=true&sslmode=require":                                            "a:5432 tls",
+		jdbc + "ssl=require":                                                         "a:5432 tls",
 		jdbc + "ssl=true&sslfactory=org.postgresql.ssl.NonValidatingFactory":         "a:5432 tls",
 		jdbc + "sslmode=require&sslfactory=org.postgresql.ssl.DefaultJavaSSLFactory": "a:5432 tls a",
 		"jdbc:postgresql://a,b:7/d?ssl=true":                                         "a:5432 tls a b:7 tls b",

@@ -81,6 +81,8 @@ func (j *jdbcURL) read(p dburl.Param) (err error) {
 	case is(harmless):
 	case keywordOf[p.Key] != "":
 		j.keywords[keywordOf[p.Key]] = p.Value
+	case is("ssl") && p.Value == "require": // Aiven's spelling of sslmode=require
+		j.mode = cmp.Or(j.mode, dburl.Require)
 	case is("ssl"):
 		j.ssl, err = p.Bool()
 	case is("sslmode"):
