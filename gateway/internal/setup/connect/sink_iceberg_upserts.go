@@ -67,7 +67,7 @@ func (p *pipeline) readKeyFromValue(key []string) {
 			p.refuse(cdcFieldKey, "the records have no field %q after the transforms", name)
 			continue
 		}
-		f.convertTo(f.value)
+		p.row.insert(name, f.value)
 	}
 }
 
