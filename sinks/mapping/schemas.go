@@ -108,10 +108,10 @@ func (r *evaluation) schema(from string, id registry.Ref, isKey bool) (*registry
 		r.missing = schemaset.Unresolvable(fmt.Errorf("the mapping refers to the registry %s: %w", reason.Quote(from), err))
 		return nil, r.missing
 	}
-	use := registry.Use{Ref: id, Topic: r.rec.SourceTopic(), IsKey: isKey}
-	schema := client.CachedFor(use)
+	topic := r.rec.SourceTopic()
+	schema := client.CachedFor(id, topic, isKey)
 	if schema == nil {
-		r.missing = schemaset.Unfetched(client, use)
+		r.missing = schemaset.Unfetched(client, id, topic, isKey)
 		return nil, r.missing
 	}
 	r.noticeUnions(schema, isKey)

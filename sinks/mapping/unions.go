@@ -24,8 +24,10 @@ func (r *evaluation) noticeUnions(schema *registry.Schema, isKey bool) {
 	}
 }
 
-// hiddenPaths has the paths of exclude, mask and hash, for a mapping whose unions add steps to paths.
-type hiddenPaths struct{ ofKeys, ofValues registry.HiddenPaths }
+// hiddenPaths checks the paths of exclude, mask and hash, for a mapping whose unions add steps to paths.
+type hiddenPaths struct {
+	ofKeys, ofValues func(schema *registry.Schema, payload string) error
+}
 
 // newHiddenPaths returns nil if no field can escape.
 func newHiddenPaths(c *Config) *hiddenPaths {
@@ -33,11 +35,11 @@ func newHiddenPaths(c *Config) *hiddenPaths {
 	if len(paths) == 0 || dialect.Of(c).Unions != dialect.ConnectUnions {
 		return nil
 	}
-	h := &hiddenPaths{registry.HiddenPaths{Paths: paths}, registry.HiddenPaths{Paths: paths}}
+	var row string
 	if c.Unwrap == unwrapDebezium {
-		h.ofValues.Within = "after" // "before" has the same type
+		row = "after" // "before" has the same type
 	}
-	return h
+	return &hiddenPaths{ofKeys: registry.NewHidingCheck(paths, ""), ofValues: registry.NewHidingCheck(paths, row)}
 }
 
 // checkHidden holds the sink if a hidden field would escape. The record is valid, so it must not be refused.
@@ -45,11 +47,11 @@ func (r *evaluation) checkHidden(schema *registry.Schema, payload string, isKey 
 	if r.hidden == nil {
 		return nil
 	}
-	paths := &r.hidden.ofValues
+	check := r.hidden.ofValues
 	if isKey {
-		paths = &r.hidden.ofKeys
+		check = r.hidden.ofKeys
 	}
-	if err := paths.Check(schema, payload); err != nil {
+	if err := check(schema, payload); err != nil {
 		r.missing = schemaset.Unresolvable(err)
 		return r.missing
 	}

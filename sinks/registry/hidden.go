@@ -11,16 +11,19 @@ import (
 	"forebay/sinks/internal/dialect"
 )
 
-// maxCheckedTypes bounds the results that a HiddenPaths remembers. Each keeps its schema in memory.
+// maxCheckedTypes bounds the results that a hiddenPaths remembers. Each keeps its schema in memory.
 const maxCheckedTypes = 64
 
-// HiddenPaths finds the fields that escape a mapping's exclude, mask and hash because Kafka Connect's
-// form of a union adds a step to their paths. It is for package mapping, and for one goroutine.
-type HiddenPaths struct {
-	Paths []string
-	// Within is the field of a record at which the paths begin, or "".
-	Within string
+// NewHidingCheck returns a function that fails if the type of a payload has a field which the paths would
+// hide in a plain union, but do not hide in Kafka Connect's form of that union. within is the field of a
+// record at which the paths begin, or "". The function is for package mapping, and for one goroutine.
+func NewHidingCheck(paths []string, within string) func(s *Schema, payload string) error {
+	return (&hiddenPaths{paths: paths, within: within}).checkPayload
+}
 
+type hiddenPaths struct {
+	paths   []string
+	within  string
 	checked map[recordType]error
 }
 
@@ -30,9 +33,7 @@ type recordType struct {
 	message protoreflect.FullName
 }
 
-// Check returns an error if the type of a payload has a field that the paths would hide in a plain
-// union, but do not hide in the form that this schema gives.
-func (h *HiddenPaths) Check(s *Schema, payload string) error {
+func (h *hiddenPaths) checkPayload(s *Schema, payload string) error {
 	if s.dialect.Unions != dialect.ConnectUnions {
 		return nil
 	}
@@ -56,11 +57,11 @@ func (h *HiddenPaths) Check(s *Schema, payload string) error {
 	return err
 }
 
-func (h *HiddenPaths) check(root level) error {
-	if i := slices.IndexFunc(root.parts, func(p part) bool { return p.name == h.Within }); h.Within != "" && i >= 0 {
+func (h *hiddenPaths) check(root level) error {
+	if i := slices.IndexFunc(root.parts, func(p part) bool { return p.name == h.within }); h.within != "" && i >= 0 {
 		root = root.parts[i].open()
 	}
-	for _, path := range h.Paths {
+	for _, path := range h.paths {
 		if escaped := slices.DeleteFunc(pathWalk{left: strings.Split(path, ".")}.longerPaths(root), h.hides); len(escaped) > 0 {
 			return fmt.Errorf(`the path %q in mapping.exclude, mask or hash leads into a union, whose branches have their own names under unions = "connect", `+
 				"so the field would not be hidden: also list %s", path, `"`+strings.Join(escaped, `", "`)+`"`)
@@ -69,9 +70,9 @@ func (h *HiddenPaths) check(root level) error {
 	return nil
 }
 
-func (h *HiddenPaths) hides(path string) bool {
+func (h *hiddenPaths) hides(path string) bool {
 	steps := strings.Split(path, ".")
-	return slices.ContainsFunc(h.Paths, func(listed string) bool {
+	return slices.ContainsFunc(h.paths, func(listed string) bool {
 		prefix := strings.Split(listed, ".")
 		return len(prefix) <= len(steps) && slices.EqualFunc(prefix, steps[:len(prefix)], isSameName)
 	})

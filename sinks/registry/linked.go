@@ -13,46 +13,47 @@ import (
 // maxConfirmed bounds the topics that one schema remembers.
 const maxConfirmed = 10_000
 
-// Use is a topic's use of a schema for its keys or its values.
-type Use struct {
-	Ref   Ref
-	Topic string
-	IsKey bool
+// use is a topic's use of a schema for its keys or its values.
+type use struct {
+	ref   Ref
+	topic string
+	isKey bool
 }
 
 // subject is the one that Confluent's serializers use by default.
-func (u Use) subject() string {
-	if u.IsKey {
-		return u.Topic + "-key"
+func (u use) subject() string {
+	if u.isKey {
+		return u.topic + "-key"
 	}
-	return u.Topic + "-value"
+	return u.topic + "-value"
 }
 
 // confirmedUses has the uses of a schema for which no other context has a different schema of that ID.
 type confirmedUses struct {
 	mu   sync.RWMutex
-	uses map[Use]bool
+	uses map[use]bool
 }
 
-func (c *confirmedUses) has(u Use) bool {
+func (c *confirmedUses) has(u use) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.uses[u]
 }
 
-func (c *confirmedUses) add(u Use) {
+func (c *confirmedUses) add(u use) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.uses == nil || len(c.uses) == maxConfirmed {
-		c.uses = map[Use]bool{}
+		c.uses = map[use]bool{}
 	}
-	u.Topic = strings.Clone(u.Topic)
+	u.topic = strings.Clone(u.topic)
 	c.uses[u] = true
 }
 
-// CachedFor is [Client.CachedRef], but also returns nil if [Client.FetchFor] has yet to confirm the use.
-func (c *Client) CachedFor(u Use) *Schema {
-	if s := c.CachedRef(u.Ref); s != nil && (!c.mayBeLinked(u) || s.confirmed.has(u)) {
+// CachedFor is [Client.CachedRef], but also returns nil if [Client.FetchFor] has yet to check the topic.
+func (c *Client) CachedFor(r Ref, topic string, isKey bool) *Schema {
+	u := use{r, topic, isKey}
+	if s := c.CachedRef(u.ref); s != nil && (!c.mayBeLinked(u) || s.confirmed.has(u)) {
 		return s
 	}
 	return nil
@@ -60,10 +61,11 @@ func (c *Client) CachedFor(u Use) *Schema {
 
 // FetchFor is [Client.FetchRef] for the records of a topic. If the settings name no context, it fails if
 // Confluent's deserializer would find a different schema for that topic in another context.
-func (c *Client) FetchFor(ctx context.Context, u Use) error {
+func (c *Client) FetchFor(ctx context.Context, r Ref, topic string, isKey bool) error {
+	u := use{r, topic, isKey}
 	return c.lookUp(ctx, func() error {
-		err := c.fetchOnce(ctx, u.Ref)
-		switch s := c.CachedRef(u.Ref); {
+		err := c.fetchOnce(ctx, u.ref)
+		switch s := c.CachedRef(u.ref); {
 		case !c.mayBeLinked(u):
 			return err
 		case errors.Is(err, ErrUnknown):
@@ -82,13 +84,13 @@ func (c *Client) FetchFor(ctx context.Context, u Use) error {
 	})
 }
 
-func (c *Client) mayBeLinked(u Use) bool { return c.assumesContext && !u.Ref.ByGUID && u.Topic != "" }
+func (c *Client) mayBeLinked(u use) bool { return c.assumesContext && !u.ref.ByGUID && u.topic != "" }
 
 // checkOtherContexts asks for an ID together with a subject, for which the registry searches all contexts.
 // own is the text of that ID in the default context, or "".
-func (c *Client) checkOtherContexts(ctx context.Context, u Use, own string) error {
-	what := fmt.Sprintf("schema ID %v for subject %q", u.Ref, u.subject())
-	found, err := getOptional[source](ctx, &c.server, u.Ref.in(defaultContext).path+"?subject="+url.QueryEscape(u.subject()), what)
+func (c *Client) checkOtherContexts(ctx context.Context, u use, own string) error {
+	what := fmt.Sprintf("schema ID %v for subject %q", u.ref, u.subject())
+	found, err := getOptional[source](ctx, &c.server, u.ref.in(defaultContext).path+"?subject="+url.QueryEscape(u.subject()), what)
 	switch {
 	case errors.Is(err, errNotListed), err == nil && (found.Schema == own || found.Schema == ""):
 		return nil
