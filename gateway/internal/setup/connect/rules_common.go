@@ -76,6 +76,7 @@ func transforms() []transformKind {
 		{"InsertHeader", (*pipeline).changeHeaders, false, []Rule{translated("header value.literal", headers)}},
 		{"DropHeaders", (*pipeline).changeHeaders, false, []Rule{translated("headers", headers)}},
 		{"Filter", (*pipeline).filter, false, []Rule{translated("predicate", "`mapping.when`")}},
+		{"TombstoneHandler", (*pipeline).handleTombstones, false, []Rule{translated("behavior", "`mapping.when`. The value `fail` is refused.")}},
 		{"ExtractNewRecordState", (*pipeline).extractNewRecordState, false, []Rule{
 			translated("delete.tombstone.handling.mode delete.handling.mode drop.tombstones",
 				"`unwrap = \"debezium\"` and `mapping.when`. Deletes can be rewritten as rows only for a table that is appended to."),

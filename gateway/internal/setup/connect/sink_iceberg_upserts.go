@@ -78,6 +78,11 @@ func (p *pipeline) debeziumTransform(s settings) {
 	p.rewritesDeletes = &s
 	p.unwrap(s, "type")
 	p.isTouched = true
+	for _, alias := range p.list("transforms") {
+		if later := p.under("transforms." + alias + "."); transformClass(later) == "Flatten$Value" {
+			later.refuse("type", "the import cannot flatten the field _cdc of DebeziumTransform")
+		}
+	}
 	const database = "(source.schema ?? source.db)"
 	parts := map[string]string{
 		"op": cdcOperation, "ts": "formatTime(" + p.value.decoded() + ".ts_ms)", "offset": "offset", "source": database + ` + "." + source.table`,

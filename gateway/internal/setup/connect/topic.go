@@ -67,7 +67,7 @@ var routedTimeParts = map[string]string{"yyyy": "2006", "yy": "06", "MM": "01", 
 
 // routeByTime is TimestampRouter. The name's text is that for an arbitrary time.
 func (p *pipeline) routeByTime(s settings) {
-	example := time.Date(2031, 11, 28, 19, 47, 53, 0, time.UTC)
+	example := time.Date(2031, 11, 28, 9, 47, 53, 0, time.UTC)
 	var layout, text string
 	for _, part := range splitPattern(cmp.Or(s.text("timestamp.format"), "yyyyMMdd")) {
 		if part.letters != "" && routedTimeParts[part.letters] == "" {

@@ -5,6 +5,7 @@ import "strings"
 // foreignTransforms has the supported transforms that are not Kafka's own. Other transforms in their packages have the
 // same names as Kafka's, such as Debezium's Filter.
 const foreignTransforms keySet = `io.debezium.transforms.ExtractNewRecordState io.debezium.transforms.UnwrapFromEnvelope
+	io.confluent.connect.transforms.TombstoneHandler
 	org.apache.iceberg.connect.transforms.DebeziumTransform io.tabular.iceberg.connect.transforms.DebeziumTransform`
 
 // transformClass returns the class of a supported transform without its package.
@@ -26,6 +27,12 @@ func (p *pipeline) unwrapFromEnvelope(s settings) {
 	current.Settings[s.prefix+"delete.handling.mode"] = mode
 	s.of = current
 	p.extractNewRecordState(s)
+}
+
+// handleTombstones is Confluent's TombstoneHandler.
+func (p *pipeline) handleTombstones(s settings) {
+	s.choice("behavior", "warn", "ignore")
+	p.filterTombstones(s, false)
 }
 
 // refuseChangedHeaders finds a transform that changes headers while a predicate looks at them. No supported connector stores headers.

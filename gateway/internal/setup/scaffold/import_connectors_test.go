@@ -87,6 +87,7 @@ func TestFormerAndRelatedConnectorsAreTranslated(t *testing.T) {
 		"a table for each month":   {jdbc + transformed("TimestampRouter timestamp.format=yyMM topic.format=t${timestamp}_${topic}"), []string{`"table":"t2603_people"`}},
 		"a folder for each day":    {objects + transformed("TimestampRouter"), []string{"people-20260301/partition=0/"}},
 		"text as JSON":             {objects + "topics=plain\nvalue.converter=StringConverter", []string{"\t" + `"{\"id\":1,`}},
+		"TombstoneHandler":         {objects + plain + "topics=rows\ntransforms=t\ntransforms.t.type=io.confluent.connect.transforms.TombstoneHandler", []string{`"id":7`, "filtered out"}},
 		"a proxy":                  {objects + "s3.proxy.url=http://me:hunter2@127.0.0.1:1", []string{"HTTPS_PROXY", "-hunter2"}},
 		"GCS":                      {"connector.class=io.confluent.connect.gcs.GcsSinkConnector\ngcs.bucket.name=lake\ngcs.compression.type=gzip\n" + ownFormat + "gcs.format.json.JsonFormat", []string{"[sinks.c0.gcs]", `prefix = "topics/people"`, `"gzip"`, "partition=0/"}},
 		"Azure":                    {"connector.class=AzureBlobStorageSinkConnector\nazblob.account.name=lake\nazblob.account.key=aHVudGVy\n" + ownFormat + "azure.blob.format.parquet.ParquetFormat", []string{"[sinks.c0.azure]", `container = "default"`, `ssn="078"`, "-aHVudGVy"}},
