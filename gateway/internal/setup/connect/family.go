@@ -54,7 +54,7 @@ func families() []*family {
 func storageFamily(title, class string, keys keySet, own []Rule, translate func(*pipeline) []sink) *family {
 	return &family{
 		title: title, class: class, keys: keys, rules: slices.Concat(own, storageRules), translate: translate,
-		keepsJSON: func(s settings) bool { return objectFormat(s) != parquetFormat }, prefersOwnFolders: true,
+		keepsJSON: func(s settings) bool { return !hasTypedObjects(s) }, prefersOwnFolders: true,
 	}
 }
 

@@ -43,8 +43,8 @@ func (p *pipeline) partitioner() (f folders) {
 	default:
 		s.refuse("partitioner.class", "%s is not one of the partitioners that the import supports", class)
 	}
-	if len(f.to.meta) > 0 && objectFormat(s) == parquetFormat {
-		s.refuse("partitioner.class", "Parquet files can be partitioned only by their own top-level columns")
+	if len(f.to.meta) > 0 && hasTypedObjects(s) {
+		s.refuse("partitioner.class", "Parquet and Avro files can be partitioned only by their own top-level columns")
 	}
 	return f
 }
@@ -69,12 +69,12 @@ func (p *pipeline) pathField(key, name string) (v value, column string) {
 
 func (p *pipeline) byFields(f *folders) {
 	const key = "partition.field.name"
-	s, isParquet := p.settings, objectFormat(p.settings) == parquetFormat
+	s, hasColumns := p.settings, hasTypedObjects(p.settings)
 	s.required(key)
 	var parts []string
 	for _, name := range s.list(key) {
 		v, column := p.pathField(key, name)
-		if isParquet && column != "" {
+		if hasColumns && column != "" {
 			f.to.declared = append(f.to.declared, column)
 			parts = append(parts, name+"={column."+column+"}")
 			s.notef("Records in which a partition field is null are written to the folder __HIVE_DEFAULT_PARTITION__ instead of null.")
@@ -121,7 +121,7 @@ func (p *pipeline) byTime(f *folders, pattern string, duration time.Duration) {
 
 func (p *pipeline) timeFromField(f *folders) {
 	v, column := p.pathField("timestamp.field", cmp.Or(p.text("timestamp.field"), "timestamp"))
-	if objectFormat(p.settings) == parquetFormat && column != "" && v.kind == timestampKind {
+	if hasTypedObjects(p.settings) && column != "" && v.kind == timestampKind {
 		f.to.declared = append(f.to.declared, column)
 		f.keys.text("timeColumn", column)
 		return

@@ -52,11 +52,18 @@ const (
 	jsonFormat    = "json.JsonFormat"
 	bytesFormat   = "bytearray.ByteArrayFormat"
 	parquetFormat = "parquet.ParquetFormat"
+	avroFormat    = "avro.AvroFormat"
 )
 
 func objectFormat(s settings) string {
 	return s.classIn("format.class", "io.confluent.connect.s3.format", "io.confluent.connect.gcs.format",
 		"io.confluent.connect.azure.blob.format", "io.confluent.connect.azure.storage.format")
+}
+
+// hasTypedObjects reports whether the connector writes files with columns, instead of lines.
+func hasTypedObjects(s settings) bool {
+	format := objectFormat(s)
+	return format == parquetFormat || format == avroFormat
 }
 
 // objects completes the sink for one of Confluent's storage connectors, which differ only in their stores.
@@ -82,7 +89,7 @@ func (p *pipeline) objects(out sink, compressionKey string) []sink {
 	interval := max(s.number("rotate.schedule.interval.ms", -1), s.number("rotate.interval.ms", -1))
 	out.general.add(gatherFor(cmp.Or(max(interval, 0), defaultCommitMillis)))
 	p.objectContent(&out, folders.to, compressionKey)
-	s.notef("The folders stay the same, but the objects are named batch-LANE-NUMBER and end in .raw or .parquet. Each prefix also gets the folder _forebay/.")
+	s.notef("The folders stay the same, but the objects are named batch-LANE-NUMBER and end in .raw, .parquet or .avro. Each prefix also gets the folder _forebay/.")
 	return []sink{out}
 }
 
@@ -102,6 +109,8 @@ func (p *pipeline) objectContent(out *sink, to target, compressionKey string) {
 	switch format := objectFormat(s); {
 	case format == parquetFormat && p.value.hasSchema():
 		p.parquet(out, to)
+	case format == avroFormat && p.value.hasSchema():
+		p.avroFiles(out, to)
 	case format == jsonFormat && p.value.format != binary, format == bytesFormat && p.value.format == binary:
 		out.keys.text("format", "raw")
 		if s.choice(compressionKey, "none", "gzip") == "gzip" {
@@ -115,31 +124,52 @@ func (p *pipeline) objectContent(out *sink, to target, compressionKey string) {
 			out.mapping.add(tomldoc.Text("value", "value == nil ? nil : toJSON(value)").Because("JsonFormat writes text as a JSON string"))
 		}
 	default:
-		s.refuse("format.class", "the import supports JsonFormat with a converter that gives fields or text, ParquetFormat with schemas, and ByteArrayFormat with ByteArrayConverter")
+		s.refuse("format.class", "the import supports JsonFormat with a converter that gives fields or text, ParquetFormat and AvroFormat with schemas, and ByteArrayFormat with ByteArrayConverter")
 	}
 }
 
-// parquet keeps the widths of numbers, because readers fail on a folder whose files differ in them.
 func (p *pipeline) parquet(out *sink, to target) {
 	s := p.settings
 	out.keys.text("format", "parquet")
 	codec := s.choice("parquet.codec", "snappy", "gzip", "zstd", "none", "uncompressed")
 	out.keys.text("compression", strings.Replace(codec, "uncompressed", "none", 1))
+	if p.value.usesRegistry() {
+		out.keys.add(tomldoc.Bool("nested", true))
+	}
+	p.typedColumns(out, to)
+	s.notef("In Parquet files, 32-bit numbers that are nested or added later get 64 bits, times of day get microseconds, and change events get the column _op. " +
+		"Nested fields are JSON text unless the records come from a schema registry.")
+}
+
+func (p *pipeline) avroFiles(out *sink, to target) {
+	s := p.settings
+	out.keys.text("format", "avro")
+	codec := s.choice("avro.codec", "null", "deflate", "snappy", "zstandard")
+	out.keys.text("compression", strings.NewReplacer("null", "none", "zstandard", "zstd").Replace(codec))
+	to.keepsUnions = true
+	p.typedColumns(out, to)
+	if p.value.format == avro {
+		s.notef("Avro files have the types of the records' own schemas. The connector passed them through Connect's types, which turns an enum into a string " +
+			"unless enhanced.avro.schema.support is set. Change events get the field _op.")
+	} else {
+		s.notef("Forebay derives the schema of Avro files itself, so the record's name differs from the connector's, 32-bit numbers that are nested or added later " +
+			"get 64 bits, and change events get the field _op. Nested fields are JSON text unless the records come from a schema registry.")
+	}
+}
+
+// typedColumns keeps the widths of numbers, because readers fail on a folder whose files differ in them.
+func (p *pipeline) typedColumns(out *sink, to target) {
 	var types entries
 	for _, f := range p.row.fields {
-		if name := map[kind]string{integerKind: "INT32", floatKind: "FLOAT"}[f.value.kind]; name != "" && f.value.isNarrow {
+		keepsItsType := to.keepsUnions && p.value.format == avro && !f.isComputed
+		if name := map[kind]string{integerKind: "INT32", floatKind: "FLOAT"}[f.value.kind]; name != "" && f.value.isNarrow && !keepsItsType {
 			types.text(tomldoc.Key(f.name), name)
 		}
 	}
 	out.keys.table("types", types)
-	if p.value.usesRegistry() {
-		out.keys.add(tomldoc.Bool("nested", true))
-	}
 	to.timestampType = "timestamp_millis"
 	out.mapping = p.mapping(to)
 	if out.mapping.valueOf("columns") != "" {
 		out.keys.add(tomldoc.Bool("addColumns", true))
 	}
-	s.notef("In Parquet files, 32-bit numbers that are nested or added later get 64 bits, times of day get microseconds, and change events get the column _op. " +
-		"Nested fields are JSON text unless the records come from a schema registry.")
 }

@@ -60,6 +60,7 @@ func TestFormerAndRelatedConnectorsAreTranslated(t *testing.T) {
 		cdc       = "transforms=d\ntransforms.d.type=org.apache.iceberg.connect.transforms.DebeziumTransform\n"
 		unwrap    = "transforms=u\ntransforms.u.type=io.debezium.transforms.UnwrapFromEnvelope\n"
 		upserts   = jdbc + changes + "insert.mode=upsert\npk.mode=record_key\ndelete.enabled=true\n"
+		avroFiles = "format.class=io.confluent.connect.s3.format.avro.AvroFormat\n"
 		ownFormat = "topics=people\nformat.class=io.confluent.connect."
 	)
 	deletes := []string{`id=7 name="Ann" change="U"`, "\ndelete id=7", "filtered out", "-id=8"}
@@ -88,6 +89,8 @@ func TestFormerAndRelatedConnectorsAreTranslated(t *testing.T) {
 		"a folder for each day":    {objects + transformed("TimestampRouter"), []string{"people-20260301/partition=0/"}},
 		"text as JSON":             {objects + "topics=plain\nvalue.converter=StringConverter", []string{"\t" + `"{\"id\":1,`}},
 		"TombstoneHandler":         {objects + plain + "topics=rows\ntransforms=t\ntransforms.t.type=io.confluent.connect.transforms.TombstoneHandler", []string{`"id":7`, "filtered out"}},
+		"Avro from Avro":           {objects + avroRows + avroFiles + "avro.codec=zstandard\nbehavior.on.null.values=ignore\npartitioner.class=FieldPartitioner\npartition.field.name=name", []string{`format = "avro"`, `"zstd"`, "name=Ann/\t" + `id=7 name="Ann" change="U"` + "\n", "-INT32"}},
+		"Avro from JSON":           {objects + avroFiles + "topics=\ntopics.regex=eu.*\n" + transformed("ReplaceField$Value exclude=ssn", "InsertField$Value offset.field=o"), []string{"eu.People/partition=0/", "born=9000", "o=0", `id = "INT32"`, "-078"}},
 		"a proxy":                  {objects + "s3.proxy.url=http://me:hunter2@127.0.0.1:1", []string{"HTTPS_PROXY", "-hunter2"}},
 		"GCS":                      {"connector.class=io.confluent.connect.gcs.GcsSinkConnector\ngcs.bucket.name=lake\ngcs.compression.type=gzip\n" + ownFormat + "gcs.format.json.JsonFormat", []string{"[sinks.c0.gcs]", `prefix = "topics/people"`, `"gzip"`, "partition=0/"}},
 		"Azure":                    {"connector.class=AzureBlobStorageSinkConnector\nazblob.account.name=lake\nazblob.account.key=aHVudGVy\n" + ownFormat + "azure.blob.format.parquet.ParquetFormat", []string{"[sinks.c0.azure]", `container = "default"`, `ssn="078"`, "-aHVudGVy"}},

@@ -172,7 +172,7 @@ func TestASettingThatCannotBeTranslatedRefusesOnlyItsConnector(t *testing.T) {
 		debeziumJDBC + "field.include.list=other:ssn":                                                                        "field.include.list",
 		debeziumJDBC + "field.include.list=ssn\n" + transformed("ReplaceField$Value renames=ssn:tax"):                        "field.include.list",
 		search + transformed("Cast$Key spec=string"):                                                                         "transforms.t0.type",
-		objects + "format.class=io.confluent.connect.s3.format.avro.AvroFormat":                                              "format.class",
+		objects + plain + "format.class=io.confluent.connect.s3.format.avro.AvroFormat":                                      "format.class",
 		objects + transformed("InsertField$Value offset.field=o"):                                                            "transforms",
 		objects + "partitioner.class=TimeBasedPartitioner\ntimezone=UTC\npath.format=HH/mm\npartition.duration.ms=600000":    "partition.duration.ms",
 		iceberg + "iceberg.tables=db.t\niceberg.catalog.type=hive":                                                           "iceberg.catalog.type",
