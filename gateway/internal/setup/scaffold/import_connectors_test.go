@@ -111,3 +111,33 @@ func TestFormerAndRelatedConnectorsAreTranslated(t *testing.T) {
 		})
 	}
 }
+
+func TestTheCredentialsOfAStoreAreTranslatedAndKeptOutOfTheConfiguration(t *testing.T) {
+	in := newImporter(t)
+	for _, variable := range []string{"CONNECT_C0_BUCKET", "AWS_REGION", "AWS_ACCOUNT_ID"} {
+		t.Setenv(variable, "value")
+	}
+	catalog := func(settings string) string {
+		return tabular + "iceberg.catalog." + strings.Join(strings.Fields(settings), "\niceberg.catalog.")
+	}
+	for connector, want := range map[string]string{
+		objects + "s3.credentials.provider.class=com.amazonaws.auth.profile.ProfileCredentialsProvider": "used only ProfileCredentialsProvider",
+		objects + "s3.bucket.name=${file:/missing:bucket}":                                              `bucket = "${env:`,
+		objects + "s3.credentials.provider.class=io.aiven.kafka.connect.util.AivenAWSCredentialsProvider\n" +
+			"s3.credentials.provider.access_key_id=a1\ns3.credentials.provider.secret_access_key=hunter2": `secretKey = "${file:`,
+		objects + "connector.class=GcsSinkConnector\ngcs.bucket.name=lake\n" +
+			`gcs.credentials.json={"type":"authorized_user","client_id":"a","client_secret":"hunter2","refresh_token":"hunter3"}`: `credentialsFile = "c0.gcs.json"`,
+		catalog("rest.sigv4-enabled=true client.region=eu-west-1 rest.access-key-id=a1 rest.secret-access-key=hunter2"):                               `region = "eu-west-1", accessKey =`,
+		catalog("s3.sse.type=kms s3.sse.key=alias/lake s3.write.storage-class=STANDARD_IA"):                                                           `encryption = "kms", kmsKey = "alias/lake"`,
+		catalog("adls.auth.shared-key.account.key=hunter22 gcs.no-auth=true"):                                                                         `azure = { accountKey =`,
+		catalog("type=nessie uri=http://127.0.0.1:1/api/v1 authentication.type=BEARER authentication.token=hunter2"):                                  `token = "${file:`,
+		catalog("type=glue client.factory=org.apache.iceberg.aws.AssumeRoleAwsClientFactory client.assume-role.arn=arn:aws:iam::123456789012:role/r"): `region = "${env:AWS_REGION}", roleARN =`,
+	} {
+		result, path := in.run(t, "", connector)
+		if r := result.Connectors[0]; !r.IsImported() {
+			t.Errorf("%s\nhas the refusals %q", connector, r.Refusals)
+		} else if all := written(t, path) + fmt.Sprint(r); !strings.Contains(all, want) || strings.Contains(all, "hunter") {
+			t.Errorf("want %s and no secret in\n%s", want, all)
+		}
+	}
+}
