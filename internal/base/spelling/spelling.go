@@ -8,7 +8,9 @@ import "strings"
 func Closest(typed string, known []string) string { return closest(typed, known, len(typed)/2) }
 
 // Mistyped is [Closest] for a name that need not be a mistake, so it allows only two wrong letters, and fewer in a short name.
-func Mistyped(typed string, known []string) string { return closest(typed, known, min(len(typed)/4, 2)) }
+func Mistyped(typed string, known []string) string {
+	return closest(typed, known, min(len(typed)/4, 2))
+}
 
 func closest(typed string, known []string, mostEdits int) string {
 	best, distance := "", mostEdits+1
