@@ -40,6 +40,16 @@ func TestConvertChangesOnlyTheFieldsThatARowHas(t *testing.T) {
 	}
 }
 
+func TestADeleteHasTheConvertedKey(t *testing.T) {
+	s, upserts := newShop(t), sinks.Rows{ColumnsOnly: true, Keyed: true, DeleteOnNil: true, KeyNames: []string{"id"}}
+	for _, c := range []mapping.Config{{Fields: "json"}, {Unwrap: "connect"}} {
+		c.Convert = []mapping.Column{{Name: "id", Value: "field * 2", Type: "int"}}
+		for _, key := range []string{`{"id":4}`, "4"} {
+			expectText(t, rowsText(t, s.program(c), record.Record{Key: []byte(key)}, upserts), "delete id:int=8")
+		}
+	}
+}
+
 func TestAnInvalidConversionIsAnError(t *testing.T) {
 	valid := mapping.Column{Name: "n", Value: "1", Type: "int"}
 	for want, c := range map[string]mapping.Config{
