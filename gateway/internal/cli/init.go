@@ -50,11 +50,13 @@ specify a reference such as ${env:DB_PASSWORD} instead, the configuration keeps
 that reference.
 
 With --from-connect, the command translates the sink connectors of Kafka Connect
-instead. Each SOURCE is a JSON file, a properties file, a directory of such
-files, or the URL of a worker's REST API. Every setting is translated, listed as
-irrelevant or as ignored by its connector, or refused. A connector with a refused
-setting is left out, and the exit code is then 1. If you can do without such a
-setting, name it in --ignore-setting. Nothing is changed in Connect.
+instead, and changes nothing in Connect. A SOURCE is the URL of a worker, a JSON,
+YAML or properties file, or a directory of such files. If a file does not state
+its connector's name, pass it as NAME=FILE, because the name determines the
+consumer group. Every setting is translated, listed as irrelevant or as ignored
+by its connector, or refused. A connector with a refused setting is left out, and
+the exit code is then 1. If you can do without such a setting, name it in
+--ignore-setting.
 
 With --nodes, the command creates a directory for each node of a cluster, which
 contains the node's configuration file and certificates.`,
@@ -121,7 +123,7 @@ func initFlags(c *cobra.Command, o *scaffold.Options) {
 	f.StringVar(&o.TopicPattern, "topic-pattern", "", "consume all topics whose whole names match this `REGEX`, instead of --topic")
 	f.StringVar(&o.To, "to", "", "destination, as a `URL` or a directory")
 	f.StringArrayVar(&o.FromConnect, "from-connect", nil, "import the Kafka Connect connectors in this `SOURCE`, and in the arguments that follow it")
-	f.StringVar(&o.ConnectWorker, "connect-worker", "", "properties `FILE` of the Connect worker, for its brokers, converters and authentication")
+	f.StringVar(&o.ConnectWorker, "connect-worker", "", "`FILE` with the Connect worker's properties, environment variables, Compose service or KafkaConnect resource")
 	f.StringArrayVar(&o.IgnoredSettings, "ignore-setting", nil, "import the connectors as if the setting `KEY` were not set (repeatable)")
 	f.StringVarP(&o.Path, "config", "c", "forebay.toml", "configuration `FILE` to create")
 	f.StringSliceVar(&o.Nodes, "nodes", nil, "the 3 or 5 `HOSTS` of a cluster, each as [ID=]HOST[:PORT], or 3 for a cluster on this machine")

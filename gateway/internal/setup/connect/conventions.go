@@ -62,12 +62,28 @@ func (p *pipeline) conventions(m *sinks.Mapping, to target) (keys entries) {
 	return keys
 }
 
+// mayHave reports whether the values have a schema, and either the sample has a part that satisfies a condition,
+// or there is no sample.
+func (p *pipeline) mayHave(is func(*shape) bool) bool {
+	return p.value.hasSchema() && (p.row.sample == nil || p.row.sample.contains(is))
+}
+
+// converterOptions returns the settings of the value's converter.
+func (p *pipeline) converterOptions() settings {
+	if p.has("value.converter") {
+		return p.under("value.converter.")
+	}
+	return p.worker.under("value.converter.")
+}
+
 // noteDifferences reports what no setting of the mapping can reproduce. It relies on the sample only
 // to leave out a note that is rarely needed.
 func (p *pipeline) noteDifferences() {
-	mayHaveDefaults := p.row.sample == nil || p.row.sample.contains(func(s *shape) bool { return s.hasDefault })
-	if p.value.format == avro || (p.value.hasSchema() && mayHaveDefaults) {
+	if p.value.format == avro || p.mayHave(func(s *shape) bool { return s.hasDefault }) {
 		p.notef("If an optional field has a default in its schema, Forebay stores null as NULL. Connect stores the default instead, unless replace.null.with.default is false.")
+	}
+	if p.value.format == avro && strings.EqualFold(p.converterOptions().text("enhanced.avro.schema.support"), "true") {
+		p.notef("Forebay names the branch of an Avro union without its namespace, whereas enhanced.avro.schema.support keeps the namespace.")
 	}
 	if p.value.format == protobuf {
 		p.notef("Forebay writes Protobuf's wrapper types as their values, whereas Confluent's converter nests them by default.")

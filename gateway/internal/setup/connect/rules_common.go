@@ -58,15 +58,15 @@ var anyTransformRules = []Rule{
 }
 
 func transforms() []transformKind {
-	const column = "An entry in `mapping.columns`."
+	const column, conversion = "An entry in `mapping.columns`.", "An entry in `mapping.convert`."
 	const headers = "No key, because no connector stores headers. It is refused if `HasHeaderKey` follows."
 	return []transformKind{
 		{"ReplaceField", (*pipeline).replaceField, true, []Rule{translated("include exclude renames whitelist blacklist", "`mapping.include`, `exclude` and `rename`.")}},
 		{"MaskField", (*pipeline).maskField, true, []Rule{translated("fields replacement", "`mapping.mask` for text, and otherwise an entry in `mapping.columns`.")}},
 		{"Flatten", (*pipeline).flatten, true, []Rule{translated("delimiter", "`mapping.flatten`")}},
 		{"InsertField", (*pipeline).insertField, true, []Rule{translated("topic.field partition.field offset.field timestamp.field static.field static.value", column)}},
-		{"Cast", (*pipeline).cast, true, []Rule{translated("spec", column+" A whole value cannot be cast.")}},
-		{"TimestampConverter", (*pipeline).convertTimestamp, true, []Rule{translated("field target.type format unix.precision", column)}},
+		{"Cast", (*pipeline).cast, true, []Rule{translated("spec", conversion+" A whole value cannot be cast.")}},
+		{"TimestampConverter", (*pipeline).convertTimestamp, true, []Rule{translated("field target.type format unix.precision", conversion)}},
 		{"ExtractField", (*pipeline).extractField, true, []Rule{
 			translated("field field.syntax.version", "`mapping.value` or `mapping.each`. It must precede the other transforms of the value."),
 		}},

@@ -112,6 +112,9 @@ func (t *translation) describe(ctx context.Context, f *config.File, records []re
 		}
 		t.samples[rec.SourceTopic()] = found
 	}
+	if values.hasSeenEncryption() {
+		t.notef("The schema has a rule that encrypts fields. Forebay stores their ciphertext, so leave this connector in Connect if it decrypts them.")
+	}
 	for topic, found := range t.samples {
 		found.isEnvelope, found.isEnvelopeKnown = common.isEnvelope, common.isEnvelopeKnown
 		if found.value != nil {

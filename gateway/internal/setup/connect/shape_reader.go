@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/config"
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/internal/typed/colkind"
@@ -21,7 +22,7 @@ type shapeReader struct {
 	converter
 	// client and program are set if the converter uses a registry. The program gives a value's fields, or a key as JSON.
 	client  *registry.Client
-	program sinks.Mapper
+	program *mapping.Program
 }
 
 // asConverters returns a mapping that gives the fields which Connect's transforms receive.
@@ -44,6 +45,10 @@ func newShapeReader(c converter, f *config.File) shapeReader {
 		r.client, r.program = registry.New(c.registryName(), settings), program
 	}
 	return r
+}
+
+func (r shapeReader) hasSeenEncryption() bool {
+	return r.program != nil && len(r.program.NoticeSet().Lasting(notice.EncryptedFields)) > 0
 }
 
 // read returns nil for a key or value that is missing or cannot be decoded. Its error is that of the registry.

@@ -147,7 +147,7 @@ func (p *pipeline) noteSearchDifferences() {
 	if !ignoresSchema {
 		s.notef("Forebay does not derive the mapping of a new index from the records' schema. Create an index template for the indexes that do not exist yet.")
 	}
-	if ignoresSchema && p.row.sample.contains(func(s *shape) bool { return s.is(decimalKind) }) {
+	if ignoresSchema && p.mayHave(func(s *shape) bool { return s.is(decimalKind) }) {
 		s.notef("Decimals are written as numbers. With schema.ignore, the connector may have written them as base64.")
 	}
 	skipsRejected := s.choice("behavior.on.malformed.documents", "fail", "warn", "ignore", "report") != "fail" || s.flag("drop.invalid.message", false)
