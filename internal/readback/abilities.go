@@ -80,6 +80,9 @@ type Abilities struct {
 	// Database is set if the destination can be compared with a source database. It requires Keyed.
 	Database Database
 
+	// Viewer may be nil unless the reader was opened with [ForViewing].
+	Viewer Viewer
+
 	// The following abilities are those of a Trial.
 
 	// FilledColumns lists, for each table, the columns in which one of the records so far has a value.
@@ -89,10 +92,14 @@ type Abilities struct {
 	// generated all values that [KeyedRow.Foreign] refers to, by a serial ID, a default or a trigger.
 	ResetsOnlyGenerated func() bool
 
-	// The following ability is that of a Folder.
+	// The following abilities are those of a Folder.
 
 	// FindFiles looks up files at a cost that does not depend on the folder's size.
 	FindFiles FindFilesFunc
+
+	// OpenFormer opens the single file that the folder replaces, if the folder is named after one. It
+	// gives fs.ErrNotExist if there is no such file.
+	OpenFormer func(ctx context.Context) (content Content, size int64, err error)
 }
 
 // FindFilesFunc passes on the names that begin with prefix, which ends within the name of a file.

@@ -24,7 +24,17 @@ type auditedDir string
 
 // Abilities implements [readback.Capable].
 func (d auditedDir) Abilities() readback.Abilities {
-	return readback.Abilities{FindFiles: d.FindFiles}
+	return readback.Abilities{FindFiles: d.FindFiles, OpenFormer: d.openFormer}
+}
+
+// openFormer opens FILE if the directory is FILE.d, which is how the import replaces Kafka Connect's
+// FileStream connector.
+func (d auditedDir) openFormer(ctx context.Context) (readback.Content, int64, error) {
+	former, isNamedAfter := strings.CutSuffix(filepath.Clean(string(d)), ".d")
+	if info, err := os.Stat(former); !isNamedAfter || err != nil || !info.Mode().IsRegular() {
+		return nil, 0, fs.ErrNotExist
+	}
+	return auditedDir(filepath.Dir(former)).OpenFile(ctx, filepath.Base(former))
 }
 
 func (auditedDir) Close() {}

@@ -21,6 +21,7 @@ import (
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/internal/avrorows"
+	"forebay/sinks/internal/fileview"
 	"forebay/sinks/lines"
 	"forebay/sinks/parquet"
 )
@@ -73,7 +74,8 @@ type fileReader struct {
 
 // Abilities implements [readback.Capable].
 func (r *fileReader) Abilities() readback.Abilities {
-	return readback.Abilities{UseDeliveries: r.UseDeliveries, NoteDelivery: r.NoteDelivery}
+	viewer := fileview.New(r.folder, r.writeAlone)
+	return readback.Abilities{UseDeliveries: r.UseDeliveries, NoteDelivery: r.NoteDelivery, Viewer: viewer}
 }
 
 func (r *fileReader) UseDeliveries(progress func()) {

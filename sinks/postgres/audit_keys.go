@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"fmt"
 
 	"forebay/sinks/sqlsink"
 )
@@ -18,6 +19,18 @@ func (*dialect) KeyColumn(t *sqlsink.Table, c *sqlsink.Column) string {
 
 // KeyLiteral implements a part of [sqlsink.KeySelector].
 func (*dialect) KeyLiteral(c *sqlsink.Column, v *sqlsink.Value) string { return valueSQL(c, v) }
+
+// TailSQL selects the rows in the last pages of a table, for the rehearsal of a switch. It lists every
+// possible ctid, because a range of ctids causes a scan before PostgreSQL 14.
+func (d *dialect) TailSQL(t *sqlsink.Table) string {
+	const lastPages, rowsInPage = 128, 291
+	if detailOf(t).partitioned {
+		return ""
+	}
+	pages := "pg_relation_size(" + literal(d.Qualify(t.Name)) + ") / current_setting('block_size')::int"
+	return fmt.Sprintf(" WHERE ctid = ANY (ARRAY(SELECT ('(' || page || ',' || item || ')')::tid"+
+		" FROM generate_series(greatest(%s - %d, 0), %[1]s) page, generate_series(1, %[3]d) item)) ORDER BY ctid DESC", pages, lastPages, rowsInPage)
+}
 
 // IndexedColumns implements a part of [sqlsink.Indexer].
 func (d *dialect) IndexedColumns(ctx context.Context, tx sqlsink.Querier, name string) ([][]string, error) {

@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"slices"
 
 	"forebay/sinks/sqlsink"
 )
@@ -25,6 +26,15 @@ func (dialect) KeyLiteral(_ *sqlsink.Column, v *sqlsink.Value) string {
 		return ""
 	}
 	return literal(v)
+}
+
+// TailSQL orders a table's rows from the newest, for the rehearsal of a switch. A table with a primary
+// key may lack row IDs.
+func (dialect) TailSQL(t *sqlsink.Table) string {
+	if slices.ContainsFunc(t.Stored.Unique, func(x sqlsink.Index) bool { return x.Primary }) {
+		return ""
+	}
+	return " ORDER BY _rowid_ DESC"
 }
 
 // IndexedColumns implements a part of [sqlsink.Indexer].

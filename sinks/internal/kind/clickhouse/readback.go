@@ -53,6 +53,9 @@ type comparedColumn struct {
 
 // ReadBack implements [sinks.Auditable].
 func (k *sink) ReadBack(ctx context.Context) (_ readback.Reader, err error) {
+	if readback.IsViewing(ctx) { // the audit's conditions would be misleading
+		return nil, errors.New("the rehearsal cannot read ClickHouse tables")
+	}
 	defer k.server.client.Close()
 	r := &reader{mapper: k.mapper, places: map[string]int{}, rows: sinks.Rows{ColumnsOnly: true, FillsRest: true}}
 	s, err := k.schemas.read(ctx)

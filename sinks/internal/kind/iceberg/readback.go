@@ -30,6 +30,9 @@ type reader struct {
 
 // ReadBack implements [sinks.Auditable].
 func (s *Sink) ReadBack(ctx context.Context) (readback.Reader, error) {
+	if readback.IsViewing(ctx) {
+		return readback.ReaderOf(&viewer{sink: s}, s.table.close), nil
+	}
 	defer s.table.close()
 	v, err := s.table.load(ctx)
 	if err != nil {

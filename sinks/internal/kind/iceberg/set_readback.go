@@ -87,6 +87,9 @@ type setReader struct {
 
 // ReadBack implements [sinks.Auditable].
 func (s *TableSet) ReadBack(ctx context.Context) (readback.Reader, error) {
+	if readback.IsViewing(ctx) {
+		return s.openViewer()
+	}
 	defer s.ledger.close()
 	ledger, known, err := s.knownMembers(ctx)
 	if err != nil {

@@ -61,6 +61,9 @@ func (k *sink) ReadBack(ctx context.Context) (readback.Reader, error) {
 		targets: map[string]*target{}, nameOf: map[string]string{}, places: newPlaces(),
 	}
 	encoder.schemaless.use(func(index string) *indexMapping { return r.targets[index].mapping })
+	if readback.IsViewing(ctx) {
+		return readback.ReaderOf(&viewer{reader: r}, r.Close), nil
+	}
 	if len(k.index) > 1 {
 		r.notes.Add("Only the indexes that these records currently map to were read.")
 	} else if _, err := r.targetOf(ctx, k.settings.Index); err != nil {

@@ -40,6 +40,8 @@ func Open(ctx context.Context, l *sqlmodel.Layout, access TableAccess, release f
 		access: access, release: release, tables: map[string]*readTable{},
 	}
 	switch {
+	case readback.IsViewing(ctx):
+		return r.openViewer(ctx)
 	case l.Target.Mode == sqlmodel.Accumulate && !hasKnownTotal(l):
 		return nil, fmt.Errorf("with mode = %q, only sums, counts, minimums and maximums can be verified, and no expression in update is one of those", l.Target.Mode)
 	case l.Target.Mode == sqlmodel.Insert && !r.at.HasOffsets():
@@ -76,6 +78,8 @@ type tableSet struct {
 	asksServer, isPrefetching bool
 	// isAssumedSet is nil unless AssumeSet was called.
 	isAssumedSet func(column string) bool
+	// isViewed is true for a [viewer], which needs no offsets in the rows.
+	isViewed bool
 }
 
 // readTable is a table with a comparison for each column. Its Stored field is nil if the table does
@@ -174,13 +178,15 @@ func (r *tableSet) table(ctx context.Context, name string) (*readTable, error) {
 	return t, nil
 }
 
+func (r *tableSet) needsOffsets() bool { return r.layout.Target.Mode == sqlmodel.Insert && !r.isViewed }
+
 func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 	if r.layout.HasFields {
 		t.Table = planning.AuditedTable(r.layout, t.Name, t.Stored)
 		t.filler = planning.NewFiller(r.layout, t.Table)
 		t.at = r.layout.OriginIn(t.Columns)
 		t.comparisons = make([]Comparison, len(t.Columns))
-		if t.Mode == sqlmodel.Insert && !t.at.HasOffsets() {
+		if r.needsOffsets() && !t.at.HasOffsets() {
 			return errors.New("the rows do not identify their source records: add the columns _topic, _partition and _offset to the table")
 		}
 	}
@@ -199,7 +205,7 @@ func (r *tableSet) compareColumns(db TableReader, t *readTable) error {
 			t.defaulted = append(t.defaulted, i)
 		}
 		if is == nil {
-			if isPart && t.Mode == sqlmodel.Insert {
+			if isPart && r.needsOffsets() {
 				return fmt.Errorf("the table has no column %q", c.Name)
 			}
 			r.note("The table has no column %q, so its values are treated as NULL.", c.Name)
@@ -314,8 +320,7 @@ func (r *tableSet) scanTable(ctx context.Context, t *readTable, where string, ea
 	if t.hasFloatSum {
 		r.note("Table %q has sums of floats, which were compared within the rounding error of their additions.", t.Name)
 	}
-	selected := sqlmodel.List(t.Columns, func(i int, _ *sqlmodel.Column) string { return t.comparisons[i].Select })
-	query := "SELECT " + selected + " FROM " + r.layout.Dialect.Qualify(t.Name) + where
+	query := r.selectSQL(t) + where
 	// The scan occupies the connection, so a row that needs another query is postponed until the
 	// scan has ended.
 	var postponed [][]typed.Value
@@ -341,6 +346,11 @@ func (r *tableSet) scanTable(ctx context.Context, t *readTable, where string, ea
 		}
 	}
 	return nil
+}
+
+func (r *tableSet) selectSQL(t *readTable) string {
+	selected := sqlmodel.List(t.Columns, func(i int, _ *sqlmodel.Column) string { return t.comparisons[i].Select })
+	return "SELECT " + selected + " FROM " + r.layout.Dialect.Qualify(t.Name)
 }
 
 // prepareRow converts a stored row to the form in which it is compared.

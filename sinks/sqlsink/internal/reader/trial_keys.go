@@ -12,28 +12,38 @@ import (
 	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
 
-// addKeys adds writes of which only the keys and versions are known. It converts each row as a
-// delete, because a delete converts only those columns.
+// addKeys adds writes of which only the keys and versions are known.
 func (r *trial) addKeys(t *readTable, into *readback.Outcome) error {
+	known, err := r.eachKey(t, func(values []typed.Value, deletes bool) error {
+		w, err := r.exactWriteOf(t, values, deletes)
+		into.Writes = append(into.Writes, w)
+		return err
+	})
+	if !known {
+		into.Writes = into.Writes[:0]
+	}
+	return err
+}
+
+// eachKey passes on the key and the version of each row of the current record. It converts each row
+// as a delete, because a delete converts only those columns. known is false if one is refused.
+func (r *tableSet) eachKey(t *readTable, each func(values []typed.Value, deletes bool) error) (known bool, _ error) {
 	if len(sqlmodel.KeyNames(t.Table)) == 0 {
-		return nil
+		return true, nil
 	}
 	for _, from := range r.rows.List {
 		deletes := r.layout.Deletes(&from)
 		from.Delete = true
 		r.chunk.Reset()
 		r.chunk.Add(t.filler, &from, 0)
-		if known := r.chunk.Rows[0].Refused == nil; !known {
-			into.Writes = into.Writes[:0]
-			return nil
+		if r.chunk.Rows[0].Refused != nil {
+			return false, nil
 		}
-		w, err := r.exactWriteOf(t, r.chunk.Rows[0].Values, deletes)
-		if err != nil {
-			return err
+		if err := each(r.chunk.Rows[0].Values, deletes); err != nil {
+			return false, err
 		}
-		into.Writes = append(into.Writes, w)
 	}
-	return nil
+	return true, nil
 }
 
 // exactWriteOf is like [keyReader.writeOf], but also sets Exact, a digest of the key's exact
