@@ -88,9 +88,10 @@ var allowed = map[string][]string{
 		delivery + "positions", delivery + "sinkbuild", "internal/api", storage + "datadir", "receiver", "sinks",
 	},
 	setup + "validate": {
-		gateway + "config", delivery + "destinations", setup + "topicsample", delivery + "topicinfo", delivery + "sinkbuild",
-		storage + "datadir", storage + "repair/stopped", "receiver", "replicate", "sinks", "wal",
+		gateway + "config", delivery + "destinations", setup + "rehearsal", setup + "topicsample", delivery + "topicinfo", delivery + "sinkbuild",
+		"internal/readback", storage + "datadir", storage + "repair/stopped", "receiver", "replicate", "sinks", "wal",
 	},
+	setup + "rehearsal":    {"internal/readback", "internal/typed", "sinks"},
 	cluster + "forward":    {"internal/api", "replicate"},
 	cluster + "membership": {cluster + "forward", gateway + "config", "internal/api", storage + "datadir", "replicate"},
 	cluster + "reload":     {cluster + "forward", gateway + "config", "internal/api"},

@@ -49,6 +49,9 @@ func (r *Rereader) inherit(ctx context.Context, starts []preflight.PartitionStar
 	commits, err := r.client.Commits(ctx, keys)
 	for i, p := range keys {
 		c, isCommitted := commits[p]
+		if _, isOwn := parsePulse(c.Metadata); isOwn {
+			preflight.MarkOwn(&starts[i])
+		}
 		switch safe := safeOffset(c); {
 		case !isCommitted:
 		case safe >= 0 && safe < c.Offset && !r.start.inheritsCommitted:

@@ -24,7 +24,7 @@ func TestThePlanOfManyTablesFitsAScreen(t *testing.T) {
 		plan.Sinks = append(plan.Sinks, preflight.SinkPlan{Name: name, Topics: []string{name}, Tables: []preflight.TablePlan{table}})
 		findings = append(findings, validate.Finding{Status: preflight.OK, Key: "sinks." + name})
 	}
-	text := renderFindings(terminal.Screen{Width: 80}, "forebay.toml", findings, plan)
+	text := renderFindings(terminal.Screen{Width: 80}, "forebay.toml", findings, plan, nil)
 	for _, want := range []string{"200 checks", "398 records", "receivers t150 start 1 partition at the OLDEST", "creates 1 table: t70", "t150 (ssn)", "198 tables"} {
 		if !strings.Contains(strings.Join(strings.Fields(text), " "), want) || strings.Count(text, "\n") > 24 {
 			t.Errorf("%q is missing, or this exceeds a screen:\n%s", want, text)

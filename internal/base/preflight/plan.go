@@ -36,7 +36,15 @@ type PartitionStart struct {
 	Records int64 `json:"records"`
 	// OutOfRange is true if Kafka does not have Offset.
 	OutOfRange bool `json:"outOfRange,omitempty"`
+
+	isOwn bool
 }
+
+// MarkOwn notes that a gateway has committed the group's offset for a partition.
+func MarkOwn(s *PartitionStart) { s.isOwn = true }
+
+// IsOwn reports whether a partition starts where a gateway has stopped, and not another program.
+func IsOwn(s PartitionStart) bool { return s.isOwn || s.Reason == FromLog || s.Reason == FromAdded }
 
 // StartReason says what determines a [PartitionStart].
 type StartReason string

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -58,25 +59,84 @@ func Records(ctx context.Context, from config.Source, topics []string, limits Li
 	}
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(limits.Time, defaultTime))
 	defer cancel()
-	brokers, err := receiver.NewRereader(ctx, topicinfo.KafkaReader(from), topics)
+	brokers, ranges, err := open(ctx, from, topics)
 	if err != nil {
-		return nil, fmt.Errorf("fetching topic metadata from Kafka: %w", err)
+		return nil, err
 	}
 	defer brokers.Close()
-	if err := checkTopics(ctx, brokers, topics); err != nil {
-		return nil, err
-	}
-	ranges, err := brokers.Ranges(ctx)
-	if err != nil {
-		return nil, err
-	}
-	tails := tailsOf(ranges, cmp.Or(limits.Records, 100), cmp.Or(limits.Bytes, 32<<20))
+	tails := limits.tailsOf(ranges)
 	err = readInTurns(ctx, brokers, tails)
 	records := collect(from, tails)
 	if ctx.Err() != nil && len(records) > 0 {
 		return records, nil
 	}
 	return records, err
+}
+
+// Boundary divides the partitions of some topics at an offset each, such as those that a group has
+// committed. It has Kafka's names. A partition without an offset is divided at its beginning.
+type Boundary map[string]map[int32]int64
+
+// Before is like [Records] for the records before a boundary, but has no time limit of its own. It fails
+// if ctx ends, because the records would not reach the boundary.
+func Before(ctx context.Context, from config.Source, b Boundary, limits Limits) ([]record.Record, error) {
+	brokers, ranges, err := b.open(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	defer brokers.Close()
+	for i, r := range ranges {
+		ranges[i].Last = min(r.Last, b[r.Topic][r.Partition]-1)
+	}
+	ranges = slices.DeleteFunc(ranges, func(r record.Range) bool { return r.Last < r.First })
+	tails := limits.tailsOf(ranges)
+	err = readInTurns(ctx, brokers, tails)
+	return collect(from, tails), err
+}
+
+// After passes on all records from a boundary to the present ends of their partitions. A record has the
+// log's name for its topic, and is valid only during the call.
+func After(ctx context.Context, from config.Source, b Boundary, each func(*record.Record) error) error {
+	brokers, ranges, err := b.open(ctx, from)
+	if err != nil {
+		return err
+	}
+	defer brokers.Close()
+	for _, r := range ranges {
+		r.First = max(r.First, b[r.Topic][r.Partition])
+		topic := record.LogTopic(from.Prefix(), r.Topic)
+		err := brokers.Read(ctx, r, func(rec *record.Record) error {
+			rec.Topic, rec.Partition = topic, r.Partition
+			return each(rec)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b Boundary) open(ctx context.Context, from config.Source) (*receiver.Rereader, []record.Range, error) {
+	return open(ctx, from, slices.Sorted(maps.Keys(b)))
+}
+
+// open connects to Kafka, and returns the offsets that it has of some topics.
+func open(ctx context.Context, from config.Source, topics []string) (brokers *receiver.Rereader, ranges []record.Range, err error) {
+	if brokers, err = receiver.NewRereader(ctx, topicinfo.KafkaReader(from), topics); err != nil {
+		return nil, nil, fmt.Errorf("fetching topic metadata from Kafka: %w", err)
+	}
+	if err = checkTopics(ctx, brokers, topics); err == nil {
+		ranges, err = brokers.Ranges(ctx)
+	}
+	if err != nil {
+		brokers.Close()
+		return nil, nil, err
+	}
+	return brokers, ranges, nil
+}
+
+func (l Limits) tailsOf(ranges []record.Range) []*tail {
+	return tailsOf(ranges, cmp.Or(l.Records, 100), cmp.Or(l.Bytes, 32<<20))
 }
 
 // Matching returns the sorted topics that a receiver's pattern selects now.
