@@ -213,6 +213,38 @@ func everyStep(t *testing.T, hide bool, split func(uint64) bool) {
 	}
 }
 
+// The files of a batch with several Avro schemas are not in folders, so Open sees each one that a crash has left.
+func TestEveryStepWithTwoAvroSchemas(t *testing.T) {
+	mapper, recs := formattest.Evolving(t)
+	recs = recs[len(recs)-2:]
+	run := func(disk *memDisk, term uint64) error {
+		s, err := New(Config{Dir: "/out", Format: "avro", Mapper: mapper})
+		must(t, err)
+		s.dir.fs = disk
+		if err := s.Open(t.Context(), sinktest.Identity(term, 1)); err != nil {
+			return err
+		}
+		defer closeSink(t, s)
+		return s.Deliver(t.Context(), sinktest.NewBatch(term, 1, recs), sinktest.Accept)
+	}
+	clean, id := newMemDisk(), record.BatchID{Seq: 1}
+	must(t, run(clean, 1))
+	for k := range clean.steps {
+		for _, c := range []cut{keepAll, dropAll, keepNames, keepContents} {
+			disk := newMemDisk()
+			disk.left, disk.crash = k, true
+			_ = run(disk, 1) // it fails, unless the sink does not wait for the step
+			disk.restart(c)
+			must(t, run(disk, 2))
+			for _, suffix := range []string{".avro", ".2.avro"} {
+				if file := disk.names[finalName(id, suffix)]; file == nil || len(file.data) != len(clean.names[finalName(id, suffix)].data) {
+					t.Errorf("step %d, %v: the file %s is missing or incomplete", k, c, suffix)
+				}
+			}
+		}
+	}
+}
+
 // Each step of a sink value fails once. The test goes on with the same value, as the batcher's
 // retries do.
 func TestErrorWithinDelivery(t *testing.T) {

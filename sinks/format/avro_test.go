@@ -2,10 +2,12 @@ package format_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -66,10 +68,13 @@ func writeAvro(t *testing.T, f *format.Format, values ...string) avroFile {
 
 func sameJSON(t *testing.T, got, want string) {
 	t.Helper()
-	var a, b any
-	must(t, json.Unmarshal([]byte(got), &a))
-	must(t, json.Unmarshal([]byte(want), &b))
-	if !cmp.Equal(a, b) {
+	parse := func(text string) (document any) {
+		decoder := json.NewDecoder(strings.NewReader(text))
+		decoder.UseNumber() // a float would drop the nanoseconds of a time
+		must(t, decoder.Decode(&document))
+		return document
+	}
+	if !cmp.Equal(parse(got), parse(want)) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
@@ -106,12 +111,13 @@ func TestAnAvroRecordKeepsItsSchema(t *testing.T) {
 				if m.Columns = columns; !strings.Contains(c.schema, `"at"`) && columns != nil {
 					continue
 				}
-				file := writeAvro(t, avroFormat(t, m, format.Layout{AddColumns: true}), value)
+				mapper := compile(t, m)
+				file := writeAvro(t, newFormat(t, format.Config{Format: "avro", Mapper: mapper, Layout: format.Layout{AddColumns: true}}), value)
 				sameJSON(t, file.schema.String(), c.schema)
-				if !strings.Contains(file.rows[0], "123456789") && strings.Contains(c.value, "123456789") {
-					t.Errorf("the nanoseconds are lost in %s", file.rows[0])
-				}
 				sameJSON(t, file.rows[0], c.value)
+				if notices := mapper.(sinks.Notifier).Notices(); len(notices) > 0 {
+					t.Errorf("the mapping warns: %q", notices)
+				}
 			}
 		})
 	}
@@ -235,6 +241,40 @@ m {type:map,values:[null,bytes]}`
 		`"doc":{"string":"{\"x\":1}"},"to":{"to_record":{"zip_code":{"int":7}}},"m":{"map":{"k":{"bytes":"a"}}}}`)
 }
 
+func TestProtobufsTypesInAvro(t *testing.T) {
+	const source = `syntax = "proto3"; package shop; message Order { int32 n = 1; float f = 2; uint64 u = 3; repeated double d = 4; }`
+	registry, m := servedRegistry(t)
+	id := registry.Add("s", rt.Schema{Type: "PROTOBUF", Text: source})
+	file := writeAvro(t, avroFormat(t, m, format.Layout{}), string(rt.Protobuf(t, id, map[string]string{"main.proto": source}, `{"n":1,"f":1.1,"u":255,"d":[0.5]}`)))
+	want := "n int\nf float\nu {logicalType:decimal,precision:20,type:bytes}\nd {items:[null,double],type:array}"
+	if root, got := file.schema.Root(), typesOf(file); got != want || root.Namespace+"."+root.Name != "shop.Order" {
+		t.Errorf("got the schema %s", file.schema)
+	}
+	sameJSON(t, file.rows[0], `{"n":{"int":1},"f":{"float":1.1},"u":{"bytes":"\u0000\u00ff"},"d":{"array":[{"double":0.5}]}}`)
+}
+
+func TestChangeEventsWithoutASchemaShareAnAvroFile(t *testing.T) {
+	f := avroFormat(t, sinks.Mapping{Unwrap: "debezium"}, format.Layout{})
+	file := writeAvro(t, f, `{"op":"c","after":{"id":1,"note":null}}`, `{"op":"d","before":{"id":1,"note":"x"}}`)
+	sameJSON(t, "["+strings.Join(file.rows, ",")+"]",
+		`[{"id":{"string":"1"},"note":null,"_op":{"string":"c"}},{"id":{"string":"1"},"note":{"string":"\"x\""},"_op":{"string":"d"}}]`)
+	if len(f.Notices()) == 0 {
+		t.Error("nothing warns that the events have no schema")
+	}
+}
+
+func TestAvroRejectsTheKeysOfParquet(t *testing.T) {
+	for key, cfg := range map[string]format.Config{
+		"compression": {Compression: format.Gzip}, "nested": {Layout: format.Layout{Nested: true}},
+		"fieldIDs": {Layout: format.Layout{FieldIDs: map[string]int{"a": 1}}}, "rowGroupBytes": {Layout: format.Layout{RowGroupBytes: 1 << 20}},
+	} {
+		cfg.Format = "avro"
+		if _, err := format.New(cfg); err == nil || !strings.Contains(err.Error(), key) {
+			t.Errorf("%s: got %v", key, err)
+		}
+	}
+}
+
 func TestDocumentsOfOneJSONSchemaShareAnAvroFile(t *testing.T) {
 	registry, m := servedRegistry(t)
 	id := registry.Add("s", rt.Schema{Type: "JSON", Text: `{"title":"shop.Visit","properties":{"a":{"type":"integer"},` +
@@ -281,8 +321,38 @@ func TestEachAvroSchemaOfABatchHasItsOwnFiles(t *testing.T) {
 				t.Error(diff)
 			}
 			auditAgrees(t, f.ReadBack(memoryFolder(files)), recs)
+			if got := countLocated(t, f.ReadBack(unlistedFolder{files}), recs); got != len(recs) {
+				t.Errorf("an audit that computes the names of the files finds %d rows", got)
+			}
 		}
 	}
+}
+
+// unlistedFolder is too large to be listed, so it reveals only the files whose names an audit knows.
+type unlistedFolder struct{ memoryFolder }
+
+func (u unlistedFolder) Abilities() readback.Abilities {
+	return readback.Abilities{FindFiles: func(_ context.Context, _ string, likely iter.Seq[string], each func(string) error) (err error) {
+		for name := range likely {
+			if u.memoryFolder[name] != nil {
+				err = errors.Join(err, each(name))
+			}
+		}
+		return err
+	}}
+}
+
+func countLocated(t *testing.T, reader readback.Reader, recs []record.Record) (rows int) {
+	t.Helper()
+	abilities := readback.AbilitiesOf(reader)
+	abilities.UseDeliveries(func() {})
+	for i := range recs {
+		must(t, reader.Expect(t.Context(), &recs[i], new(readback.Expected)))
+		abilities.NoteDelivery(readback.Delivery{Batch: record.BatchID{Seq: 1}})
+	}
+	all := readback.Scope{Has: func(sinks.BatchID) bool { return true }}
+	must(t, reader.Scan(t.Context(), all, func(readback.Row) error { rows++; return nil }))
+	return rows
 }
 
 func TestTheAvroSchemasOfABatchAreBounded(t *testing.T) {

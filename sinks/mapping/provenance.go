@@ -21,6 +21,9 @@ type describer struct {
 	avro    *provenance.Avro
 	payload string
 
+	// copiesUnions is true if the sink stores each union of the value with its branch.
+	copiesUnions bool
+
 	layouts map[layoutKey][]provenance.Field
 	// completed and positions are the buffers of complete.
 	completed []typed.Field

@@ -10,6 +10,7 @@ import (
 	"forebay/internal/record"
 	"forebay/internal/typed"
 	"forebay/sinks"
+	"forebay/sinks/internal/provenance"
 	"forebay/sinks/mapping/internal/notation"
 	"forebay/sinks/mapping/internal/schemaset"
 )
@@ -77,6 +78,7 @@ func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 		p.flat = nil
 	}
 	p.run.reset(rec)
+	p.run.describer.copiesUnions = provenance.Of(rows) != nil && p.config.DecodesFields() && p.transforms == nil && p.each == nil
 	p.short.Reset(rec)
 	p.deletesOnNil = rows.DeleteOnNil
 	p.event = event{}

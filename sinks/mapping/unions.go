@@ -13,7 +13,7 @@ import (
 // noticeUnions warns that the branch of a union is lost, unless the mapping specifies how to store
 // unions.
 func (r *evaluation) noticeUnions(schema *registry.Schema, isKey bool) {
-	if r.schemas.ChoosesUnions() {
+	if r.schemas.ChoosesUnions() || (r.describer.copiesUnions && !isKey) {
 		return
 	}
 	if branches := schema.AmbiguousUnion(!isKey && r.schemas.ReadsType.Load()); branches != "" {

@@ -117,7 +117,8 @@ func (p *plan) mappingTable() tomldoc.Table {
 	if payload := p.content.outbox.payload; payload != "" {
 		t.Add(tomldoc.Text("value", payload).Because("an outbox event contains its JSON as a string"))
 	}
-	if isCopy := p.to.hasTables() && p.content.isEnvelope(); p.hasColumns() && !isCopy {
+	keepsSchema := p.Format == formatAvro && p.content.form == Registry
+	if isCopy := p.to.hasTables() && p.content.isEnvelope(); p.hasColumns() && !isCopy && !keepsSchema {
 		t.Add(p.recommended("postgres", "rest")...)
 	}
 	if p.columns != "" {

@@ -132,7 +132,7 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		records    []record.Record
-		to         string
+		to, format string
 		stated     Form
 		want       Form
 		has, lacks []string
@@ -198,6 +198,10 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 		"Avro into Parquet": {
 			records: avro, to: lake, want: Registry, has: []string{`fields = "registry"`, `rest = "_rest"`}, lacks: []string{"encoding", "columns ="},
 		},
+		"Avro into the same format": {
+			records: avro, to: lake, format: "avro", want: Registry, has: []string{`format = "avro"`, `compression = "deflate"`}, lacks: []string{"rest", "columns ="},
+		},
+		"JSON into avro files": {records: orders, to: "/srv/out", format: "avro", want: JSON, has: []string{`format = "avro"`, "columns =", `rest = "_rest"`}},
 		"Connect into Parquet": {records: connect, to: lake, want: Connect, has: []string{`unwrap = "connect"`, `rest = "_rest"`}, lacks: []string{"columns ="}},
 		"Avro into a directory": {
 			records: avro, to: "/srv/out", want: Registry, has: []string{`fields = "registry"`, `keyEncoding = "base64"`}, lacks: []string{"rest"},
@@ -209,7 +213,7 @@ func TestTheRecordsChooseTheSettings(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := options(t, c.to, c.records)
-			o.Records = c.stated
+			o.Records, o.Format = c.stated, c.format
 			if strings.Contains(name, "Avro") {
 				o.Registry = server.URL
 			}
