@@ -7,7 +7,6 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/internal/typed/colkind"
-	"forebay/sinks/internal/provenance"
 )
 
 // Op is the operation of a change event, in Debezium's notation. It is empty for other rows.
@@ -24,8 +23,6 @@ const (
 // Rows contains the rows that one record produces. The sink sets the options, which are the fields
 // before List, once, and then reuses the value for every record.
 type Rows struct {
-	provenanceHolder
-
 	// Keyed is true if the sink applies changes by key. The tombstone that follows a change event
 	// then produces a row with Delete set. Otherwise, that tombstone is skipped.
 	Keyed bool
@@ -58,9 +55,6 @@ type Rows struct {
 	// sink must either write all of these rows or refuse the record.
 	List []Row
 }
-
-// provenanceHolder gives the embedded field an unexported name.
-type provenanceHolder = provenance.Holder[provenance.Record]
 
 // ErrNoRoom means that a record's rows exceed [Rows.Room]. It is not a reason to refuse the record:
 // the sink must map the record again with Room set to 0.

@@ -133,6 +133,9 @@ func writeDatums(container io.Writer, rows []byte) error {
 // goroutine uses it at a time.
 type avroFollower struct {
 	*follower
+	// mapper must map the records, because it fills from.
+	mapper  sinks.Mapper
+	from    provenance.Record
 	encoder *avrorows.Encoder
 	row     []avrorows.Cell
 	// originals holds the fields of the current row that keep their Avro types.
@@ -153,7 +156,13 @@ func (f *Format) newAvroFollower(r *follower) *avroFollower {
 	if !f.followsAvro() {
 		return nil
 	}
-	return &avroFollower{follower: r, encoder: avrorows.NewEncoder(f.following.rules)}
+	a := &avroFollower{follower: r, mapper: f.cfg.Mapper, encoder: avrorows.NewEncoder(f.following.rules)}
+	if program, ok := a.mapper.(*mapping.Program); ok {
+		program = program.Clone()
+		provenance.Ask(program, &a.from)
+		a.mapper = program
+	}
+	return a
 }
 
 // take is [follower.take] followed by the encoding. Its error may also be [sinks.ErrNoRoom].
@@ -161,7 +170,7 @@ func (a *avroFollower) take(rows *sinks.Rows) (refused error) {
 	a.reset()
 	a.rows, a.rowEnds = a.rows[:0], a.rowEnds[:0]
 	for i := range rows.List {
-		if refused = a.takeRow(provenance.Of(rows), &rows.List[i]); refused != nil {
+		if refused = a.takeRow(&rows.List[i]); refused != nil {
 			return sinks.InRow(refused, i, len(rows.List))
 		}
 		switch isList := len(rows.List) > 1; {
@@ -174,11 +183,11 @@ func (a *avroFollower) take(rows *sinks.Rows) (refused error) {
 	return nil
 }
 
-func (a *avroFollower) takeRow(from *provenance.Record, row *sinks.Row) (refused error) {
+func (a *avroFollower) takeRow(row *sinks.Row) (refused error) {
 	a.cells, a.ends, a.row = a.cells[:0], a.ends[:0], a.row[:0]
 	var declared []provenance.Field
-	if from.Avro != nil {
-		declared = from.Fields
+	if a.from.Avro != nil {
+		declared = a.from.Fields
 		a.takeOriginals(declared, row)
 	}
 	if refused = a.follower.takeRow(row); refused != nil {
@@ -188,7 +197,7 @@ func (a *avroFollower) takeRow(from *provenance.Record, row *sinks.Row) (refused
 		a.row = append(a.row, avrorows.Cell{Column: a.columnOf(&a.cells[i], declared, row), Value: &a.cells[i].value})
 	}
 	start := len(a.rows)
-	rows, schema, refused := a.encoder.Append(beginDatum(a.rows), from, a.row)
+	rows, schema, refused := a.encoder.Append(beginDatum(a.rows), &a.from, a.row)
 	if refused != nil {
 		return refused
 	}
@@ -252,25 +261,22 @@ func (a *avroFollower) rowAt(i int) []byte {
 	return a.rows[start:a.rowEnds[i].row]
 }
 
-// previewAvro shows the fields of the datum that a file would have for a row.
-func (f *Format) previewAvro(rows *sinks.Rows, filler *fileRest) func(dst []byte, row *sinks.Row) ([]byte, error) {
-	a := f.newAvroFollower(f.newFollower(filler))
-	return func(dst []byte, row *sinks.Row) ([]byte, error) {
-		a.reset()
-		a.rows, a.rowEnds = a.rows[:0], a.rowEnds[:0]
-		if refused := a.takeRow(provenance.Of(rows), row); refused != nil {
-			return dst, refused
-		}
-		fields, err := a.rowEnds[0].schema.Fields(a.rows[lengthBytes:])
-		if err != nil {
-			return dst, err
-		}
-		for i, field := range fields {
-			if i > 0 {
-				dst = append(dst, ' ')
-			}
-			dst = fmt.Appendf(dst, "%s=%s", field.Name, field.Text)
-		}
-		return append(dst, '\n'), nil
+// show appends the fields of the datum that a file would have for a row.
+func (a *avroFollower) show(dst []byte, row *sinks.Row) ([]byte, error) {
+	a.reset()
+	a.rows, a.rowEnds = a.rows[:0], a.rowEnds[:0]
+	if refused := a.takeRow(row); refused != nil {
+		return dst, refused
 	}
+	fields, err := a.rowEnds[0].schema.Fields(a.rows[lengthBytes:])
+	if err != nil {
+		return dst, err
+	}
+	for i, field := range fields {
+		if i > 0 {
+			dst = append(dst, ' ')
+		}
+		dst = fmt.Appendf(dst, "%s=%s", field.Name, field.Text)
+	}
+	return append(dst, '\n'), nil
 }

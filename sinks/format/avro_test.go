@@ -200,6 +200,19 @@ func TestTransformsChangeOnlyTheirPartOfAnAvroSchema(t *testing.T) {
 	}
 }
 
+// A mapping uses another copy of itself for a large record.
+func TestALargeAvroRecordKeepsItsSchema(t *testing.T) {
+	topic := newAvroTopic(t, `{"name":"text","type":"string"}`)
+	var values []string
+	for _, size := range []int{1, record.LargeBytes, 2} {
+		values = append(values, topic.value(t, 1, map[string]any{"text": strings.Repeat("x", size)}))
+	}
+	file := writeAvro(t, avroFormat(t, topic.mapping, format.Layout{}), values...)
+	if len(file.rows[1]) < record.LargeBytes || file.rows[2] != `{"text":"xx"}` {
+		t.Errorf("got the rows %.40q", file.rows)
+	}
+}
+
 func TestAKeyThatOverridesAFieldIsWrittenToAvro(t *testing.T) {
 	topic := newAvroTopic(t, `{"name":"id","type":"int"},{"name":"n","type":"int"}`, `{"name":"id","type":"int"}`)
 	topic.mapping.RecordKey = "override"

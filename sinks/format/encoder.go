@@ -10,7 +10,6 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/avrorows"
 	"forebay/sinks/internal/leftover"
-	"forebay/sinks/internal/provenance"
 	"forebay/sinks/internal/rest"
 	"forebay/sinks/parquet"
 )
@@ -108,19 +107,16 @@ type reading struct {
 // newRows tells the mapper whether the files have its columns, or whole values.
 func (f *Format) newRows() sinks.Rows {
 	hasOwnTypes := f.table == nil && f.following == nil && f.rest == nil
-	rows := sinks.Rows{ColumnsOnly: f.watched != nil, StoresNil: f.watched == nil, FillsRest: true, IgnoresTaken: hasOwnTypes}
-	if f.followsAvro() {
-		provenance.Ask(&rows)
-	}
-	return rows
+	return sinks.Rows{ColumnsOnly: f.watched != nil, StoresNil: f.watched == nil, FillsRest: true, IgnoresTaken: hasOwnTypes}
 }
 
 func (f *Format) newEncoder() *encoder {
 	e := &encoder{Format: f, mapper: f.cfg.Mapper, rows: f.newRows()}
-	if f.clone != nil {
-		e.mapper = f.clone()
-	} else if e.mapper != nil {
+	switch {
+	case f.clone == nil && e.mapper != nil:
 		e.guard = &f.mapping
+	case f.clone != nil && !f.followsAvro(): // the follower for Avro has its own clone
+		e.mapper = f.clone()
 	}
 	if f.table != nil {
 		e.shaper = f.table.NewShaper()
@@ -132,7 +128,9 @@ func (f *Format) newEncoder() *encoder {
 		e.filler = &e.fileRest.Filler
 	}
 	e.follower = f.newFollower(e.fileRest)
-	e.avro = f.newAvroFollower(e.follower)
+	if e.avro = f.newAvroFollower(e.follower); e.avro != nil {
+		e.mapper = e.avro.mapper
+	}
 	e.rows.FillsRest = e.filler != nil
 	if f.path != nil {
 		e.appendFolder = f.path.Append

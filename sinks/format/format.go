@@ -458,7 +458,8 @@ func (f *Format) Preview() sinks.Preview {
 	filler := f.newFileRest()
 	switch {
 	case f.followsAvro():
-		p.Line, p.Types = f.previewAvro(p.Rows, filler), f.following.knownTypes(f.cfg.Layout.Types)
+		a := f.newAvroFollower(f.newFollower(filler))
+		p.Mapper, p.Line, p.Types = a.mapper, a.show, f.following.knownTypes(f.cfg.Layout.Types)
 	case f.following != nil:
 		p.Line, p.Types = f.newFollower(filler).show, f.following.knownTypes(f.cfg.Layout.Types)
 	case f.schema != nil:

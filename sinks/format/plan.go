@@ -16,8 +16,9 @@ func (f *Format) Plan(ctx context.Context, sample preflight.Sample, into *prefli
 		into.SamplePath = f.Name(first, 0, File{})
 	}
 	rows, omitsFields := f.newRows(), f.watched != nil && f.following == nil && f.rest == nil
+	mapper := f.Preview().Mapper
 	for _, rec := range sample.Records {
-		if _, err := sinks.ApplyAll(ctx, f.cfg.Mapper, &rec, &rows); err != nil {
+		if _, err := sinks.ApplyAll(ctx, mapper, &rec, &rows); err != nil {
 			return err
 		}
 		for i := range rows.List {

@@ -37,10 +37,12 @@ const (
 
 // ReadBack returns the reader with which an audit compares the files of a folder.
 func (f *Format) ReadBack(folder readback.Folder) readback.Reader {
-	r := &fileReader{Format: f, folder: folder, rows: f.newRows(), filler: f.newFileRest(), progress: func() {}}
+	r := &fileReader{Format: f, mapper: f.cfg.Mapper, folder: folder, rows: f.newRows(), filler: f.newFileRest(), progress: func() {}}
 	if f.following != nil {
 		r.follower = f.newFollower(r.filler)
-		r.avro = f.newAvroFollower(r.follower)
+		if r.avro = f.newAvroFollower(r.follower); r.avro != nil {
+			r.mapper = r.avro.mapper
+		}
 	} else if f.cfg.Format == Parquet {
 		r.digester = f.schema.NewDigester()
 	}
@@ -52,6 +54,7 @@ func (f *Format) ReadBack(folder readback.Folder) readback.Reader {
 
 type fileReader struct {
 	*Format
+	mapper   sinks.Mapper
 	folder   readback.Folder
 	digester *parquet.Digester
 	notes    []string
@@ -103,7 +106,7 @@ func (r *fileReader) Traits() readback.Traits {
 }
 
 func (r *fileReader) Expect(ctx context.Context, rec *record.Record, into *readback.Expected) error {
-	refused, err := sinks.ApplyAll(ctx, r.cfg.Mapper, rec, &r.rows)
+	refused, err := sinks.ApplyAll(ctx, r.mapper, rec, &r.rows)
 	digests := into.Digests[:0]
 	r.last.folders = r.last.folders[:0]
 	switch {

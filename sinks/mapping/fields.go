@@ -42,7 +42,7 @@ func (f *filler) take(row *sinks.Row, rows *sinks.Rows) (err error) {
 			return err
 		}
 	}
-	if described := provenance.Of(rows); described != nil {
+	if described := provenance.Of(p); described != nil {
 		fields = p.describe(described, objectOf(original), fields)
 	}
 	if p.config.Fractions != "" {

@@ -14,5 +14,6 @@ func (p *Program) wouldKeep(rec *record.Record) bool {
 func (p *Program) disposableClone() *Program {
 	c := p.Clone()
 	c.disposable = true
+	c.provenanceHolder = p.provenanceHolder
 	return c
 }

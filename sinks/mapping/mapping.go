@@ -63,6 +63,7 @@ type Column = sinks.Column
 // Program is a compiled mapping. It is used by one goroutine at a time.
 type Program struct {
 	sourceHolder
+	provenanceHolder
 
 	config Config
 	// listsColumns is true if the source had columns before the rest column was added to config.

@@ -15,6 +15,9 @@ import (
 // maxLayouts bounds the layouts that a describer keeps.
 const maxLayouts = 1000
 
+// provenanceHolder gives the embedded field an unexported name.
+type provenanceHolder = provenance.Holder[provenance.Record]
+
 // describer serves a sink that has called [provenance.Ask].
 type describer struct {
 	// avro and payload belong to the value that was decoded last. avro is nil for any other format.

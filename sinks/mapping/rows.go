@@ -78,7 +78,7 @@ func (p *Program) MapRows(rec *record.Record, rows *sinks.Rows) error {
 		p.flat = nil
 	}
 	p.run.reset(rec)
-	p.run.describer.copiesUnions = provenance.Of(rows) != nil && p.config.DecodesFields() && p.transforms == nil && p.each == nil
+	p.run.describer.copiesUnions = provenance.Of(p) != nil && p.config.DecodesFields() && p.transforms == nil && p.each == nil
 	p.short.Reset(rec)
 	p.deletesOnNil = rows.DeleteOnNil
 	p.event = event{}

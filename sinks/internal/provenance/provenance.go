@@ -61,6 +61,6 @@ type Owner[T any] interface{ holder() *Holder[T] }
 // Of returns what an owner holds, or nil.
 func Of[T any](owner Owner[T]) *T { return owner.holder().held }
 
-// Ask makes a mapping describe each record that it maps into some sinks.Rows. The mapping then also
-// gives each row all fields of its schema, in the schema's order.
-func Ask(rows Owner[Record]) { *rows.holder() = Hold(new(Record)) }
+// Ask makes a mapping.Program describe each record that it maps. The Program then also gives each row
+// all fields of its schema, in the schema's order. Its clones do neither.
+func Ask(program Owner[Record], into *Record) { *program.holder() = Hold(into) }
