@@ -77,4 +77,9 @@ func TestRehearsalInIceberg(t *testing.T) {
 	p.finds(sink("db.other", ", addColumns = true")+`mapping.columns = [{ name = "added", value = "1" }]`, differs(1),
 		`the destination has "ANN", but the sink would write "Ann"`, `column "added" of "db.other" differs`)
 	p.finds(sink("db.other", byKey), differs(4), `the destination has "CY", but the sink would write "Cy"`, "has nothing under the key that the sink would use for 2 records")
+
+	// The sink would add _op and _offset for change events, which is no difference.
+	events := newPredecessor(t)
+	events.consumed(numbered(`{"before":null,"after":{"id":%[1]d,"name":"Cy"},"source":{"table":"users"},"op":"c"}`, 2, 3)...)
+	events.finds(strings.Replace(sink("db.behind", ", addColumns = true"), `fields = "json"`, `unwrap = "debezium"`, 1), differs(1), `has "Bo", but the sink would write "Cy"`)
 }
