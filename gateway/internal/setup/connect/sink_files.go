@@ -136,9 +136,17 @@ func (p *pipeline) parquet(out *sink, to target) {
 	if p.value.usesRegistry() {
 		out.keys.add(tomldoc.Bool("nested", true))
 	}
+	// Readers fail on a folder whose files differ in the widths of their numbers.
+	var types entries
+	for _, f := range p.row.fields {
+		if name := map[kind]string{integerKind: "INT32", floatKind: "FLOAT"}[f.value.kind]; name != "" && f.value.isNarrow {
+			types.text(tomldoc.Key(f.name), name)
+		}
+	}
+	out.keys.table("types", types)
 	p.typedColumns(out, to)
 	s.notef("In Parquet files, 32-bit numbers that are nested or added later get 64 bits, times of day get microseconds, and change events get the column _op. " +
-		"Nested fields are JSON text unless the records come from a schema registry.")
+		"A decimal without a precision gets 38 digits instead of 64. Nested fields are JSON text unless the records come from a schema registry.")
 }
 
 func (p *pipeline) avroFiles(out *sink, to target) {
@@ -152,21 +160,12 @@ func (p *pipeline) avroFiles(out *sink, to target) {
 		s.notef("Avro files have the types of the records' own schemas. The connector passed them through Connect's types, which turns an enum into a string " +
 			"unless enhanced.avro.schema.support is set. Change events get the field _op.")
 	} else {
-		s.notef("Forebay derives the schema of Avro files itself, so the record's name differs from the connector's, 32-bit numbers that are nested or added later " +
-			"get 64 bits, and change events get the field _op. Nested fields are JSON text unless the records come from a schema registry.")
+		s.notef("Forebay derives the schema of Avro files itself, so all fields are optional, and the names of records can differ from the connector's. " +
+			"Change events get the field _op.")
 	}
 }
 
-// typedColumns keeps the widths of numbers, because readers fail on a folder whose files differ in them.
 func (p *pipeline) typedColumns(out *sink, to target) {
-	var types entries
-	for _, f := range p.row.fields {
-		keepsItsType := to.keepsUnions && p.value.format == avro && !f.isComputed
-		if name := map[kind]string{integerKind: "INT32", floatKind: "FLOAT"}[f.value.kind]; name != "" && f.value.isNarrow && !keepsItsType {
-			types.text(tomldoc.Key(f.name), name)
-		}
-	}
-	out.keys.table("types", types)
 	to.timestampType = "timestamp_millis"
 	out.mapping = p.mapping(to)
 	if out.mapping.valueOf("columns") != "" {
