@@ -59,8 +59,6 @@ type (
 	Shape = typed.Shape
 	// Rules are the mapping's conversion settings for the values of one column.
 	Rules = typed.Rules
-	// JSONText says whether text for a JSON column is a string or a document.
-	JSONText = typed.JSONText
 	// Unit is the unit of a number that represents a time, such as seconds.
 	Unit = typed.Unit
 )

@@ -43,7 +43,7 @@ func ShowColumns(f record.Findings) *SinkColumns {
 		if use.Unit != "" {
 			shown.Units[name] = use.Unit
 		}
-		if use.QuotesDocuments {
+		if record.QuotesDocuments(use) {
 			shown.QuotedDocuments = append(shown.QuotedDocuments, name)
 		}
 	}

@@ -48,7 +48,7 @@ func NewFinding(subject string, lanes []uint32, n notice.Notice) Finding {
 func sortFindings(findings []Finding) {
 	mildness := map[notice.Severity]int{notice.Warning: 1}
 	slices.SortStableFunc(findings, func(a, b Finding) int {
-		return cmp.Or(cmp.Compare(mildness[a.Severity], mildness[b.Severity]), cmp.Compare(a.Code.Rank(), b.Code.Rank()))
+		return cmp.Or(cmp.Compare(mildness[a.Severity], mildness[b.Severity]), cmp.Compare(notice.Rank(a.Code), notice.Rank(b.Code)))
 	})
 }
 

@@ -53,7 +53,7 @@ func Codes() (codes []Code) {
 }
 
 // Rank is the code's position in [Codes]. A code of a later release comes after all known codes.
-func (c Code) Rank() int {
+func Rank(c Code) int {
 	if i := slices.IndexFunc(definitions, func(d definition) bool { return d.code == c }); i >= 0 {
 		return i
 	}
@@ -62,7 +62,7 @@ func (c Code) Rank() int {
 
 // definition treats a code of a later release like a warning that a sink has reported.
 func (c Code) definition() definition {
-	if i := c.Rank(); i < len(definitions) {
+	if i := Rank(c); i < len(definitions) {
 		return definitions[i]
 	}
 	return definition{c, Warning, destinationKind, string(c)}
@@ -78,9 +78,9 @@ func (c Code) Kind() string { return c.definition().kind }
 func (c Code) Title() string { return c.definition().title }
 
 // IsKnown reports whether this release has the code.
-func (c Code) IsKnown() bool { return c.Rank() < len(definitions) }
+func IsKnown(c Code) bool { return Rank(c) < len(definitions) }
 
 // CanBeAcknowledged reports whether the code is a known warning about a sink.
-func (c Code) CanBeAcknowledged() bool {
-	return c.IsKnown() && c.Severity() == Warning && strings.HasPrefix(c.Kind(), "sink")
+func CanBeAcknowledged(c Code) bool {
+	return IsKnown(c) && c.Severity() == Warning && strings.HasPrefix(c.Kind(), "sink")
 }

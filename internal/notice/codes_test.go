@@ -28,7 +28,7 @@ func TestTheManualListsEveryCodeInOrder(t *testing.T) {
 	}
 	for i, code := range notice.Codes() {
 		defined = append(defined, string(code.Severity())+" "+string(code))
-		if code.Rank() != i {
+		if notice.Rank(code) != i {
 			t.Errorf("the code %s is defined twice", code)
 		}
 	}

@@ -12,7 +12,7 @@ func TestFactsAreSavedButNeverListed(t *testing.T) {
 	if got := Recall(&restored, subject); got != "second" || len(restored.List()) > 0 {
 		t.Errorf("recalled %q, and listed %v", got, restored.List())
 	}
-	remapped.Restore(set.Save().AfterNewMapping())
+	remapped.Restore(AfterNewMapping(set.Save()))
 	if got := Recall(&remapped, subject); got != "" {
 		t.Errorf("recalled %q under a new mapping", got)
 	}
@@ -24,7 +24,7 @@ func TestFactsGiveWayToNoticesWhenSpaceIsShort(t *testing.T) {
 	for _, table := range []string{"a", "b"} {
 		set.Raise(Lasting{Notice: Notice{Code: UniqueIndex, Subject: Subject{Table: table}}})
 	}
-	if halved := set.Save().Halved(); len(halved.Entries) != 2 || len(WithoutMemory(halved).Entries) != 2 || len(halved.Full) > 0 {
+	if halved := Halved(set.Save()); len(halved.Entries) != 2 || len(WithoutMemory(halved).Entries) != 2 || len(halved.Full) > 0 {
 		t.Errorf("got %+v, want both notices and no fact", halved)
 	}
 }

@@ -97,7 +97,7 @@ func (s *Set) noteImported(fingerprint uint64) {
 // AfterNewMapping leaves out the notices that have no basis. It also leaves out all unstored fields,
 // and all that [Remember] has saved, because a sink cannot see that its mapping now excludes or renames
 // a field.
-func (s Saved) AfterNewMapping() Saved {
+func AfterNewMapping(s Saved) Saved {
 	s.Entries = slices.DeleteFunc(WithoutMemory(s).Entries, func(e entry) bool {
 		return (e.Basis == "" || e.Code == UnstoredField) && !e.Refuted
 	})
@@ -106,7 +106,7 @@ func (s Saved) AfterNewMapping() Saved {
 
 // Halved leaves out half of the notices of the most frequent code, and marks that code as full. As
 // long as there are facts from [Remember], it leaves out half of those instead.
-func (s Saved) Halved() Saved {
+func Halved(s Saved) Saved {
 	var most Code
 	counts := map[Code]int{}
 	for _, e := range s.Entries {

@@ -182,7 +182,7 @@ func (s *Set) Follow(source func() []Notice) {
 
 func compare(a, b Notice) int {
 	if a.Code != b.Code {
-		return cmp.Or(cmp.Compare(a.Code.Rank(), b.Code.Rank()), cmp.Compare(a.Code, b.Code))
+		return cmp.Or(cmp.Compare(Rank(a.Code), Rank(b.Code)), cmp.Compare(a.Code, b.Code))
 	}
 	return cmp.Or(cmp.Compare(a.Subject.Table, b.Subject.Table), cmp.Compare(a.Subject.Column, b.Subject.Column), cmp.Compare(a.Subject.Field, b.Subject.Field))
 }

@@ -147,15 +147,15 @@ func TestARefutedNoticeDoesNotReturn(t *testing.T) {
 
 func TestACodeOfALaterReleaseIsAWarning(t *testing.T) {
 	later := notice.Code("later")
-	if later.Severity() != notice.Warning || later.Rank() <= notice.Incomplete.Rank() || later.CanBeAcknowledged() {
-		t.Errorf("it has the severity %q and the rank %d", later.Severity(), later.Rank())
+	if later.Severity() != notice.Warning || notice.Rank(later) <= notice.Rank(notice.Incomplete) || notice.CanBeAcknowledged(later) {
+		t.Errorf("it has the severity %q and the rank %d", later.Severity(), notice.Rank(later))
 	}
 }
 
 func TestANewMappingEndsAnUnstoredFieldThatHasABasis(t *testing.T) {
 	var s notice.Set
 	s.Raise(notice.Lasting{Notice: notice.Unstored("a", "x", ""), Basis: "one similar column"})
-	if left := s.Save().AfterNewMapping(); !left.IsZero() {
+	if left := notice.AfterNewMapping(s.Save()); !left.IsZero() {
 		t.Errorf("the new mapping keeps %v", left)
 	}
 }

@@ -121,7 +121,7 @@ func (v *Value) toJSON(r *Rules) error {
 	if v.Class == Float && !finite(v.Float) {
 		return errNonFinite
 	}
-	quoted := (v.Class == Text && r.Strict && r.JSONText != TextIsDocument) || v.Class.IsTemporal()
+	quoted := (v.Class == Text && r.Strict && r.text.JSON != TextIsDocument) || v.Class.IsTemporal()
 	if err := v.toText(0, r); err != nil {
 		return err
 	}

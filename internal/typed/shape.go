@@ -7,7 +7,7 @@ const (
 	KindMap    = "map"
 )
 
-// The values of Shape.Narrow, besides the kind of a decimal.
+// The values of [NarrowOf], besides the kind of a decimal.
 const (
 	NarrowFloat = "float32"
 	NarrowClock = "clock_millis"
@@ -22,12 +22,15 @@ type Shape struct {
 	Aliases []string
 	// Kind is that of a column, unless there are parts.
 	Kind string
-	// Narrow is the schema's type if Kind does not have its size, or "". Only Avro files use it.
-	Narrow string
 	// Places is the number of digits after the second that a time has in Avro, or 0 if it is unknown.
 	Places int
 	// Closed is true if a value can have no members but those of the schema, at any depth.
 	Closed bool
 	// Parts are the members of a struct, the element of a list, or the key and the value of a map.
 	Parts []Shape
+
+	narrow string
 }
+
+// NarrowOf returns the schema's type of a scalar if its Kind does not have that size. Only Avro files use it.
+func NarrowOf(s *Shape) *string { return &s.narrow }

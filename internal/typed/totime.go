@@ -29,7 +29,7 @@ func (v *Value) toTime(t *Type, r *Rules) error {
 		return v.place(t, r.Zone)
 	case Text, Bytes:
 		if class, n, offset := parseTime(v.Bytes); class != Null {
-			if r.DropsOffsets && class == Time && t.Class != Time {
+			if r.text.DropsOffsets && class == Time && t.Class != Time {
 				class, n = Local, n+offset
 			}
 			v.Class, v.Int, v.Bytes = class, n, nil

@@ -65,12 +65,21 @@ type Rules struct {
 	// Strict is true under fields and unwrap. A number for a time then needs its Unit, and a
 	// number keeps its spelling. Otherwise it counts milliseconds, and 1.50 is written as 1.5.
 	Strict bool
-	// JSONText applies if Strict. Otherwise, text for a JSON column is always the document.
-	JSONText JSONText
+
+	text TextRules
+}
+
+// TextRules say how columns read text. They are not exported as a part of [Rules], which users can import.
+type TextRules struct {
+	// JSON applies if Rules.Strict is true. Otherwise, text for a JSON column is always the document.
+	JSON JSONText
 	// DropsOffsets is true if a column without a time zone stores the date and time of a text as
 	// they are written, whatever its offset.
 	DropsOffsets bool
 }
+
+// TextRulesOf returns the part of some rules that applies to text.
+func TextRulesOf(r *Rules) *TextRules { return &r.text }
 
 // JSONText says what text means in a JSON column. The zero value means a string, but lets a [Watch]
 // report text that is a document.

@@ -53,7 +53,7 @@ func NewWatch(columns []Watched) *Watch {
 		if c.ClockDigits || ((c.Class == Time || c.Class == Local || c.Class == Date) && c.Rules.Unit == "" && !c.Rules.Strict) {
 			w.bare = append(w.bare, i)
 		}
-		if c.Class == JSON && c.Rules.Strict && c.Rules.JSONText == "" {
+		if c.Class == JSON && c.Rules.Strict && c.Rules.text.JSON == "" {
 			w.quoting = append(w.quoting, i)
 		}
 	}
@@ -72,7 +72,7 @@ func (w *Watch) Row(values []Value) {
 	w.empty = empty
 	for _, i := range w.quoting {
 		if v := &values[i]; v.Class == Text && isDocument(v.Bytes) {
-			w.found.NoteColumn(w.columns[i].Name, record.ColumnUse{QuotesDocuments: true})
+			record.NoteQuotedDocument(&w.found, w.columns[i].Name)
 		}
 	}
 	for _, i := range w.bare {

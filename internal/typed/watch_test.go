@@ -29,31 +29,34 @@ func TestWatchFindsUnitsAndEmptyColumns(t *testing.T) {
 		"right": {Rows: 2, Filled: true}, "stated": {Rows: 2, Filled: true},
 		"clock": {Rows: 2, Filled: true, Unit: record.UnknownUnit},
 	}}
-	if diff := cmp.Diff(want, tally.Findings()); diff != "" {
+	if diff := cmp.Diff(want, tally.Findings(), cmp.AllowUnexported(record.ColumnUse{})); diff != "" {
 		t.Error(diff)
 	}
 }
 
 func TestWatchFindsDocumentsThatBecomeStrings(t *testing.T) {
 	for _, c := range []struct {
-		rules typed.Rules
-		text  string
-		want  bool
+		isStrict bool
+		setting  typed.JSONText
+		text     string
+		want     bool
 	}{
-		{typed.Rules{Strict: true}, ` {"size": "L"}`, true},
-		{typed.Rules{Strict: true}, "[1]", true},
-		{typed.Rules{Strict: true}, "[draft] title", false},
-		{typed.Rules{Strict: true}, "12", false},
-		{typed.Rules{Strict: true, JSONText: typed.TextIsString}, "[1]", false},
-		{typed.Rules{Strict: true, JSONText: typed.TextIsDocument}, "[1]", false},
-		{typed.Rules{}, "[1]", false},
+		{true, "", ` {"size": "L"}`, true},
+		{true, "", "[1]", true},
+		{true, "", "[draft] title", false},
+		{true, "", "12", false},
+		{true, typed.TextIsString, "[1]", false},
+		{true, typed.TextIsDocument, "[1]", false},
+		{false, "", "[1]", false},
 	} {
-		w := typed.NewWatch([]typed.Watched{{Name: "details", Class: typed.JSON, Rules: c.rules}})
+		rules := typed.Rules{Strict: c.isStrict}
+		typed.TextRulesOf(&rules).JSON = c.setting
+		w := typed.NewWatch([]typed.Watched{{Name: "details", Class: typed.JSON, Rules: rules}})
 		w.Row([]typed.Value{typed.OfText(c.text)})
 		var tally record.Tally
 		w.Report(tally.Attach(t.Context()))
-		if got := tally.Findings().Columns["details"].QuotesDocuments; got != c.want {
-			t.Errorf("%q with %+v: got %v", c.text, c.rules, got)
+		if got := record.QuotesDocuments(tally.Findings().Columns["details"]); got != c.want {
+			t.Errorf("%q with %+v: got %v", c.text, rules, got)
 		}
 	}
 }

@@ -31,7 +31,8 @@ func (c *compiler) declare() {
 	checkUnwrap(config, report)
 	c.declareTransforms()
 	checkConventions(config, report)
-	p.rules = typed.Rules{Strict: config.HasFields(), JSONText: typed.JSONText(config.JSONText), DropsOffsets: config.TimeOffsets != ""}
+	p.rules.Strict = config.HasFields()
+	*typed.TextRulesOf(&p.rules) = typed.TextRules{JSON: typed.JSONText(config.JSONText), DropsOffsets: config.TimeOffsets != ""}
 	if config.TimeZone != "" {
 		var err error
 		if p.rules.Zone, err = partition.Zone(config.TimeZone); err != nil {

@@ -108,10 +108,9 @@ func (r *evaluation) schema(from string, id registry.Ref, isKey bool) (*registry
 		r.missing = schemaset.Unresolvable(fmt.Errorf("the mapping refers to the registry %s: %w", reason.Quote(from), err))
 		return nil, r.missing
 	}
-	topic := r.rec.SourceTopic()
-	schema := client.CachedFor(id, topic, isKey)
+	schema, fetch := client.For(id, r.rec.SourceTopic(), isKey)
 	if schema == nil {
-		r.missing = schemaset.Unfetched(client, id, topic, isKey)
+		r.missing = schemaset.Unfetched(id, fetch)
 		return nil, r.missing
 	}
 	r.noticeUnions(schema, isKey)
@@ -121,16 +120,17 @@ func (r *evaluation) schema(from string, id registry.Ref, isKey bool) (*registry
 
 // noticeMisreads warns if a schema's records are probably stored differently from what their producer means.
 func (r *evaluation) noticeMisreads(schema *registry.Schema, id registry.Ref) {
-	if schema.IsEncrypted() {
+	_, renamed, isEncrypted := schema.Doubts(false)
+	if isEncrypted {
 		r.warn(notice.EncryptedFields, notice.Subject{}, func() (message, next string) {
 			return fmt.Sprintf("schema ID %v has an encryption rule, which Forebay does not apply, so encrypted fields are stored as ciphertext, "+
 					"and records that are encrypted as a whole cannot be decoded", id),
 				"Deliver from a topic that has the decrypted records, unless the destination should store the ciphertext"
 		})
 	}
-	if fields := schema.DoubtfulRename(); fields != "" && !r.schemas.ChoosesMatching() {
+	if renamed != "" && !r.schemas.ChoosesMatching() {
 		r.warn(notice.DoubtfulRename, notice.Subject{}, func() (message, next string) {
-			return fields + " have the same Protobuf number in different versions, so they share their column and their transforms, " +
+			return renamed + " have the same Protobuf number in different versions, so they share their column and their transforms, " +
 					"but the schema seems to come from Kafka Connect, which numbers fields by position",
 				`Set mapping.matchFields = "name" if they are different fields, or "history" if the field was renamed`
 		})

@@ -16,7 +16,7 @@ func (r *evaluation) noticeUnions(schema *registry.Schema, isKey bool) {
 	if r.schemas.ChoosesUnions() || (r.describer.copiesUnions && !isKey) {
 		return
 	}
-	if branches := schema.AmbiguousUnion(!isKey && r.schemas.ReadsType.Load()); branches != "" {
+	if branches, _, _ := schema.Doubts(!isKey && r.schemas.ReadsType.Load()); branches != "" {
 		r.warn(notice.AmbiguousUnion, notice.Subject{}, func() (message, next string) {
 			return branches + " cannot be distinguished in the destination, because they can produce the same values",
 				`Set mapping.unions = "tagged" to store the name of the branch, or "plain" if you do not need it`

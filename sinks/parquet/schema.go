@@ -217,7 +217,7 @@ func (c *column) chooseConversion(inDocument bool) {
 	// Text within a document is a string. A Float must not round a whole number.
 	c.Rules.Strict = c.Rules.Strict || (inDocument && c.Type == JSON) || c.Type == Float
 	if inDocument {
-		c.Rules.JSONText = typed.TextIsString
+		typed.TextRulesOf(&c.Rules).JSON = typed.TextIsString
 	}
 }
 

@@ -25,7 +25,7 @@ func isList(v *typed.Value) bool {
 func fitArray(element *typed.Type, r *typed.Rules, v *typed.Value) error {
 	a := array{element: element, rules: *r, connect: v.Connect, text: make([]byte, 0, 2*len(v.Bytes))}
 	if element.Class == typed.JSON {
-		a.rules.Strict, a.rules.JSONText = true, typed.TextIsString // a string in a list is no document
+		a.rules.Strict, typed.TextRulesOf(&a.rules).JSON = true, typed.TextIsString // a string in a list is no document
 	}
 	err := a.list(v.Bytes, 0)
 	*v = typed.Value{Class: typed.Text, Bytes: a.text}

@@ -233,8 +233,8 @@ func (names avroNames) build(n *avro.SchemaNode, namespace string, types dialect
 	if n.OkLogicalType() && decodesLogical(types, n.LogicalType) { // Avro says that an invalid one is ignored
 		t.logical = n.LogicalType
 	}
-	if t.digits == unstatedDigits && types != dialect.AllTypes && t.places <= types.DecimalDigits(0) {
-		t.digits = types.DecimalDigits(0)
+	if t.digits == unstatedDigits && types != dialect.AllTypes && t.places <= dialect.DecimalDigits(types, 0) {
+		t.digits = dialect.DecimalDigits(types, 0)
 	}
 	if n.Type == "record" || n.Type == "error" {
 		t.kind, t.names = "record", nil

@@ -25,9 +25,7 @@ type unions struct {
 	amongRecords, within string
 }
 
-// AmbiguousUnion names two branches of an Avro union that can give the same value, or returns "".
-// knowsType skips the records of the top-level union. It is for package mapping.
-func (s *Schema) AmbiguousUnion(knowsType bool) string {
+func (s *Schema) ambiguousUnion(knowsType bool) string {
 	switch {
 	case s.unions == nil:
 		return ""

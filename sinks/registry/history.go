@@ -37,10 +37,6 @@ type history struct {
 // the aliases of Avro then reveal that a field was renamed.
 func (s *Schema) LacksHistory() bool { return s.unlisted }
 
-// DoubtfulRename describes two Protobuf fields that count as one because they have the same number,
-// although Kafka Connect seems to have numbered them by position. Otherwise it returns "".
-func (s *Schema) DoubtfulRename() string { return s.doubtfulRename }
-
 // IsOutdated tells whether the schema has been removed from the cache, for example because a newer
 // version may rename its fields. The schema still decodes correctly.
 func (s *Schema) IsOutdated() bool { return s.outdated.Load() }

@@ -50,19 +50,18 @@ func (c *confirmedUses) add(u use) {
 	c.uses[u] = true
 }
 
-// CachedFor is [Client.CachedRef], but also returns nil if [Client.FetchFor] has yet to check the topic.
-func (c *Client) CachedFor(r Ref, topic string, isKey bool) *Schema {
+// For returns the cached schema for the records of a topic, or else a function that fetches it. If the settings
+// name no context, that function fails if Confluent's deserializer would find a different schema for the topic in
+// another context.
+func (c *Client) For(r Ref, topic string, isKey bool) (_ *Schema, fetch func(context.Context) error) {
 	u := use{r, topic, isKey}
 	if s := c.CachedRef(u.ref); s != nil && (!c.mayBeLinked(u) || s.confirmed.has(u)) {
-		return s
+		return s, nil
 	}
-	return nil
+	return nil, func(ctx context.Context) error { return c.fetchFor(ctx, u) }
 }
 
-// FetchFor is [Client.FetchRef] for the records of a topic. If the settings name no context, it fails if
-// Confluent's deserializer would find a different schema for that topic in another context.
-func (c *Client) FetchFor(ctx context.Context, r Ref, topic string, isKey bool) error {
-	u := use{r, topic, isKey}
+func (c *Client) fetchFor(ctx context.Context, u use) error {
 	return c.lookUp(ctx, func() error {
 		err := c.fetchOnce(ctx, u.ref)
 		switch s := c.CachedRef(u.ref); {

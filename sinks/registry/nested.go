@@ -24,7 +24,7 @@ type level struct {
 	kind string
 	// places is [typed.Shape.Places].
 	places int
-	// narrow is [typed.Shape.Narrow].
+	// narrow is [typed.NarrowOf].
 	narrow string
 	// id identifies a type that may hold itself. It is "" for others.
 	id string
@@ -74,7 +74,7 @@ func (p part) shape(around []string, room *int) typed.Shape {
 	if l.kind == kindJSON || (l.id != "" && slices.Contains(around, l.id)) || (l.kind == typed.KindStruct && !l.hasUsableNames()) {
 		return s
 	}
-	s.Kind, s.Places, s.Narrow = l.kind, l.places, l.narrow
+	s.Kind, s.Places, *typed.NarrowOf(&s) = l.kind, l.places, l.narrow
 	for _, inner := range l.parts {
 		s.Parts = append(s.Parts, inner.shape(append(around, l.id), room))
 	}

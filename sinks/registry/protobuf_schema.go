@@ -183,7 +183,7 @@ func decimalKind(f protoreflect.FieldDescriptor, types dialect.Types) string {
 		}
 		stated, _ := number("precision")
 		places, err := number("scale")
-		if digits := types.DecimalDigits(stated); err == nil && digits > 0 && places >= 0 && places <= digits {
+		if digits := dialect.DecimalDigits(types, stated); err == nil && digits > 0 && places >= 0 && places <= digits {
 			kind = sinks.DecimalKind(digits, places)
 		}
 		return false

@@ -16,6 +16,12 @@ func (r ruleSet) encrypts() bool {
 	})
 }
 
-// IsEncrypted reports whether the schema has a rule with which producers encrypt fields or whole records.
-// Forebay does not decrypt them.
-func (s *Schema) IsEncrypted() bool { return s.encrypted }
+// Doubts returns the reasons why a schema's records may be stored differently from what their producer means. It is
+// for package mapping.
+//
+// ambiguousUnion names two branches of an Avro union that can give the same value, and knowsType skips the records of
+// the top-level union. doubtfulRename names two Protobuf fields that count as one because they have the same number,
+// although Kafka Connect seems to have numbered them by position. Forebay does not decrypt what a rule encrypts.
+func (s *Schema) Doubts(knowsType bool) (ambiguousUnion, doubtfulRename string, isEncrypted bool) {
+	return s.ambiguousUnion(knowsType), s.doubtfulRename, s.encrypted
+}

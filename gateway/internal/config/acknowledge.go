@@ -16,14 +16,14 @@ func (s Sink) Acknowledged() (codes []notice.Code) {
 func (s Sink) validateAcknowledge(report Report) {
 	var allowed []string
 	for _, code := range notice.Codes() {
-		if code.CanBeAcknowledged() {
+		if notice.CanBeAcknowledged(code) {
 			allowed = append(allowed, string(code))
 		}
 	}
 	for _, code := range s.Acknowledged() {
 		switch meant := spelling.Closest(string(code), allowed); {
-		case code.CanBeAcknowledged():
-		case code.IsKnown():
+		case notice.CanBeAcknowledged(code):
+		case notice.IsKnown(code):
 			report("acknowledge", "%q cannot be acknowledged, because it is not a warning about a sink", code)
 		case meant != "":
 			report("acknowledge", "unknown code %q; did you mean %q?", code, meant)

@@ -101,12 +101,12 @@ func narrowType(packed parquet.Type, declared *typed.Schema) *node {
 	switch {
 	case packed == parquet.Int64 && kind == colkind.Int32:
 		return plain("int")
-	case packed == parquet.Double && declared.Narrow == typed.NarrowFloat:
+	case packed == parquet.Double && *typed.NarrowOf(&declared.Shape) == typed.NarrowFloat:
 		return plain("float")
-	case packed == parquet.Time && declared.Narrow == typed.NarrowClock:
+	case packed == parquet.Time && *typed.NarrowOf(&declared.Shape) == typed.NarrowClock:
 		return logical("int", "time-millis")
 	case packed == parquet.String && colkind.HasDecimals(declared.Kind):
-		for _, name := range []string{declared.Kind, declared.Narrow} {
+		for _, name := range []string{declared.Kind, *typed.NarrowOf(&declared.Shape)} {
 			if digits, places, sized := colkind.DigitsOf(name); sized {
 				return decimal(digits, places)
 			}

@@ -34,7 +34,7 @@ const (
 // DecimalDigits returns the precision of a decimal for which a schema states some digits, or 0 if it states
 // none. Sink connectors still store a decimal if there are none, so it gets the most digits that Parquet
 // and Iceberg allow.
-func (t Types) DecimalDigits(stated int) int {
+func DecimalDigits(t Types, stated int) int {
 	const most = 38
 	if stated == 0 && t != AllTypes {
 		return most

@@ -190,7 +190,7 @@ func (s *Schema) interpret(types dialect.Types) (err error) {
 			return errors.New("the schema does not specify the decimal's scale")
 		}
 		stated, _ := strconv.Atoi(s.Parameters["connect.decimal.precision"])
-		if digits := types.DecimalDigits(stated); s.size >= 0 && digits >= max(1, s.size) {
+		if digits := dialect.DecimalDigits(types, stated); s.size >= 0 && digits >= max(1, s.size) {
 			s.kind = sinks.DecimalKind(digits, s.size)
 		}
 	case asBits:

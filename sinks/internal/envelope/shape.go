@@ -10,7 +10,7 @@ func (s *Schema) shape() typed.Shape {
 	shape := typed.Shape{Name: s.Field, Kind: s.kind}
 	switch {
 	case s.form != asNested:
-		shape.Narrow = s.narrowKind()
+		*typed.NarrowOf(&shape) = s.narrowKind()
 	case s.Type == "array":
 		shape.Kind, shape.Parts = typed.KindList, []typed.Shape{s.Items.shape()}
 	case s.Type == "map" && s.Keys.Type == "string": // any other map is a list of pairs
@@ -27,7 +27,7 @@ func (s *Schema) shape() typed.Shape {
 // connectDigits is the precision that Kafka Connect's Avro converter gives a decimal that has none.
 const connectDigits = 64
 
-// narrowKind returns [typed.Shape.Narrow] for a scalar.
+// narrowKind returns [typed.NarrowOf] for a scalar.
 func (s *Schema) narrowKind() string {
 	switch {
 	case s.form == asFloat && s.Type == "float":

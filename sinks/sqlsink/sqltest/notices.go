@@ -94,7 +94,7 @@ func (c unstoredCases) unstoredSettings(t *testing.T) {
 	l.restartWarns(`for "_id", "a", so`)
 	l.source = ofJSON(mapping.Column{Name: "doubled", Value: "2 * json(value).a"})
 	l.restartWarns(`for "_id", so`)
-	if left := savedNotices(t, l.sink).AfterNewMapping(); !left.IsZero() {
+	if left := notice.AfterNewMapping(savedNotices(t, l.sink)); !left.IsZero() {
 		t.Errorf("a mapping that excludes the field would not end %v", left)
 	}
 	l.source = withRest()

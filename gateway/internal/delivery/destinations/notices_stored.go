@@ -50,7 +50,7 @@ func (n storedNotices) under(mapping mappingIdentity) storedNotices {
 	if n.Mapping == mapping {
 		return n
 	}
-	return storedNotices{Mapping: mapping, OfSink: n.OfSink.AfterNewMapping()}
+	return storedNotices{Mapping: mapping, OfSink: notice.AfterNewMapping(n.OfSink)}
 }
 
 // encode compresses the notices, because those of many tables differ in little but their names. If
@@ -66,9 +66,9 @@ func (n storedNotices) encode() string {
 			return text
 		}
 		if len(n.OfMapping.Entries) > len(n.OfSink.Entries) {
-			n.OfMapping = n.OfMapping.Halved()
+			n.OfMapping = notice.Halved(n.OfMapping)
 		} else {
-			n.OfSink = n.OfSink.Halved()
+			n.OfSink = notice.Halved(n.OfSink)
 		}
 	}
 }

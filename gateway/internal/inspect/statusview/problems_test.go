@@ -24,7 +24,7 @@ func TestReceiversWithTheSameErrorAreSummarizedTogether(t *testing.T) {
 }
 
 func TestTheOverviewStaysOnTheScreenWithManyCodes(t *testing.T) {
-	codes := notice.Codes()[notice.TableLost.Rank():notice.SinkDestination.Rank()]
+	codes := notice.Codes()[notice.Rank(notice.TableLost):notice.Rank(notice.SinkDestination)]
 	for _, words := range []int{1, 10, 30, 300} {
 		s := statustest.Large(60, 20, func(l *api.Lane) {
 			for i := range l.Sinks {

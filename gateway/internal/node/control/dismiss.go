@@ -20,7 +20,7 @@ type sinkDismissal struct {
 // DismissWarnings removes saved warnings of a sink, in all lanes.
 func (ops *Sinks) DismissWarnings(ctx context.Context, name string, order api.Dismissal) (api.Dismissed, error) {
 	for _, code := range order.Codes {
-		if !code.IsKnown() {
+		if !notice.IsKnown(code) {
 			return api.Dismissed{}, forward.Refuse(api.ErrInvalid, "unknown code %q; `forebay status` shows the code of each warning", code)
 		}
 	}

@@ -47,7 +47,7 @@ func (d *database) unstoredFieldsEnd(t *testing.T) {
 	loses(t, omitted)
 	reading := &sinks.Mapping{Fields: "json", Columns: []sinks.Column{{Name: "copy", Value: "json(value).x"}}}
 	loses(t, bulktest.Restart(t, sink, s, reading), "", "userId")
-	bulktest.Equal(t, "saved after a new mapping", bulktest.NoticeSet(sink).Save().AfterNewMapping().IsZero(), true)
+	bulktest.Equal(t, "saved after a new mapping", notice.AfterNewMapping(bulktest.NoticeSet(sink).Save()).IsZero(), true)
 
 	d.sql(t, "ALTER TABLE %s ADD COLUMN user_id UInt8, ADD COLUMN _rest Nullable(String)", s.Table)
 	bulktest.Watch(t, sink)

@@ -26,9 +26,9 @@ func Unresolvable(err error) *Missing {
 }
 
 // Unfetched returns a Missing that fetches a schema from the registry.
-func Unfetched(c *registry.Client, id registry.Ref, topic string, isKey bool) *Missing {
+func Unfetched(id registry.Ref, fetch func(context.Context) error) *Missing {
 	return &Missing{fmt.Sprintf("schema ID %v has not been fetched yet", id), func(ctx context.Context) error {
-		err := c.FetchFor(ctx, id, topic, isKey)
+		err := fetch(ctx)
 		if errors.Is(err, registry.ErrUnknown) {
 			return fmt.Errorf("%w: check that the producers use this registry and context, and that the registry is not missing any schemas. "+
 				`If the record itself is invalid, add "%v" to mapping.refuseIDs and reload the configuration`, err, id)
