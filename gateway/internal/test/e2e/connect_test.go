@@ -74,6 +74,7 @@ func TestConnectIsReplaced(t *testing.T) {
 	if plan := successor.types("forebay validate --connect"); strings.Contains(plan, "OLDEST") || strings.Contains(plan, "is in use by") {
 		t.Errorf("the plan does not continue at the connectors' offsets:\n%s", plan)
 	}
+	in.checkRehearsals(successor)
 	successor.nodes[0].up()
 	in.awaitGroups("connect-")
 	in.awaitGroups("connect-copy_")
