@@ -50,7 +50,9 @@ func TestLogicalTypesOfConnectsSchemas(t *testing.T) {
 		"io.debezium.data.Bits":           {`"bytes"`, `"bytes"`, `"BQ=="`, []byte{2, 5}, byTypes{`string="b101"`, "bytes=x05"}},
 		"io.debezium.data.VariableScaleDecimal": {
 			`"struct",` + fmt.Sprintf(parts, "int32"), `"record","name":"V",` + fmt.Sprintf(parts, "int"),
-			`{"scale":1,"value":"BQ=="}`, []byte{2, 2, 5}, byTypes{"decimal=0.5", `json={"scale":1,"value":"BQ=="}`},
+			`{"scale":1,"value":"BQ=="}`,
+			[]byte{2, 2, 5},
+			byTypes{"decimal=0.5", `json={"scale":1,"value":"BQ=="}`},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

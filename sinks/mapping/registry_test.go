@@ -116,8 +116,12 @@ func TestARenameInASchemaOfConnectCausesANotice(t *testing.T) {
 		message, field, matchFields string
 		warns                       bool
 	}{
-		{"Value", "ssn", "", true}, {"ConnectDefault1", "ssn", "", true},
-		{"Value", "fax", "", false}, {"User", "ssn", "", false}, {"Value", "ssn", "history", false}, {"Value", "ssn", "name", false},
+		{"Value", "ssn", "", true},
+		{"ConnectDefault1", "ssn", "", true},
+		{"Value", "fax", "", false},
+		{"User", "ssn", "", false},
+		{"Value", "ssn", "history", false},
+		{"Value", "ssn", "name", false},
 	} {
 		s := newShop(t)
 		s.protobufOf("u", fmt.Sprintf("message %s { string fax = 1; }", c.message), `{}`)
