@@ -101,7 +101,7 @@ func (r *fileReader) fail(err error) {
 
 func (r *fileReader) atEnd() bool {
 	_, err := r.in.Peek(1)
-	return err == io.EOF //nolint:errorlint // a wrapped EOF is a broken connection
+	return err == io.EOF // a wrapped EOF is a broken connection
 }
 
 func (r *fileReader) long() (n int64) {

@@ -48,7 +48,7 @@ func (r *rehearsal) examine(ctx context.Context, t *table) {
 			excuse = replaced
 		case row.Flags&readback.SoftDeletes != 0:
 			excuse = "they only mark their rows as deleted"
-		case row.stored == nil && !(t.IsExhaustive && hasKey(row.RowView)):
+		case row.stored == nil && (!t.IsExhaustive || !hasKey(row.RowView)):
 			excuse = cmp.Or(t.Limit, unpaired)
 		case row.from.view.Refused != nil && (row.stored != nil || !r.Tolerates):
 			row.suspicion = &suspicion{kind: Refused}
