@@ -127,3 +127,10 @@ func TestDebeziumsConnectorDecodesItsOwnTypesButNotAvros(t *testing.T) {
 		expectText(t, rowsText(t, s.program(c), record.Record{Value: s.avro(schema, 2, 2, 2, 2)}, sinks.Rows{}), `{"own":"1970-01-02","day":"1970-01-02","at":1,"local":1}`)
 	}
 }
+
+func TestLogicalTypesApplyToAKeyInAnotherFormat(t *testing.T) {
+	s := newShop(t)
+	p := s.program(mapping.Config{Fields: "registry", LogicalTypes: "connect", RecordKey: "override"})
+	key := withConnectSchema(`{"field":"day","type":"int32","name":"io.debezium.time.Date"}`, `{"day":9000}`)
+	expectText(t, rowsText(t, p, record.Record{Key: key, Value: s.avro(withField(`"int"`), 2)}, sinks.Rows{}), `{"x":1,"day":9000}`)
+}

@@ -102,10 +102,10 @@ func newUnwrapper(p *Program) *unwrapper {
 		u.reader.Decode = u.decoder.decode
 	} else {
 		u.reader = envelope.Reader{
-			Debezium: p.config.Unwrap == unwrapDebezium, Flattened: p.config.Unwrap == unwrapFlat,
-			Types: p.run.schemas.Dialect().Types, Avro: p.run.connectAvro,
+			Debezium: p.config.Unwrap == unwrapDebezium, Flattened: p.config.Unwrap == unwrapFlat, Avro: p.run.connectAvro,
 		}
 	}
+	u.reader.Types = p.run.schemas.Dialect().Types // a key may be Connect's JSON even if the value is not
 	u.reader.KeyOverrides = p.config.RecordKey == keyOverrides
 	u.variables = u.analyzeExpressions()
 	return u
