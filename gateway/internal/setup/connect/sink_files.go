@@ -116,8 +116,8 @@ func (p *pipeline) objectContent(out *sink, to target, compressionKey string) {
 		if s.choice(compressionKey, "none", "gzip") == "gzip" {
 			out.keys.text("compression", "gzip")
 		}
-		if separator := s.of.Settings["format.bytearray.separator"]; separator != "" && separator != "\n" && separator != `\n` {
-			s.refuse("format.bytearray.separator", "Forebay always separates values with a line break")
+		if format == bytesFormat {
+			p.separateBytes(out)
 		}
 		out.mapping = p.lineMapping(to)
 		if p.value.format == text {
@@ -125,6 +125,21 @@ func (p *pipeline) objectContent(out *sink, to target, compressionKey string) {
 		}
 	default:
 		s.refuse("format.class", "the import supports JsonFormat with a converter that gives fields or text, ParquetFormat and AvroFormat with schemas, and ByteArrayFormat with ByteArrayConverter")
+	}
+}
+
+// separateBytes ensures that a reader can find the values in an object as it did before.
+func (p *pipeline) separateBytes(out *sink) {
+	const key = "format.bytearray.separator"
+	s := p.settings
+	// The connector neither trims the separator nor replaces an empty one.
+	if s.has(key) && s.of.Settings[key] != "\n" {
+		s.refuse(key, "Forebay always separates values with a line break")
+	}
+	if s.number("flush.size", 0) == 1 {
+		out.keys.add(tomldoc.Text("newlines", "refuse").Because("a value with a line break could not be separated from the others"))
+		s.notef("With flush.size=1, the connector wrote an object for each value. Forebay writes many values to an object, one on each line, " +
+			"and therefore refuses a value that contains a line break. If the values are binary, such as images, leave this connector in Connect.")
 	}
 }
 

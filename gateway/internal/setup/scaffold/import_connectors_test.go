@@ -91,6 +91,8 @@ func TestFormerAndRelatedConnectorsAreTranslated(t *testing.T) {
 		"TombstoneHandler":         {objects + plain + "topics=rows\ntransforms=t\ntransforms.t.type=io.confluent.connect.transforms.TombstoneHandler", []string{`"id":7`, "filtered out"}},
 		"Avro from Avro":           {objects + avroRows + avroFiles + "avro.codec=zstandard\nbehavior.on.null.values=ignore\npartitioner.class=FieldPartitioner\npartition.field.name=name", []string{`format = "avro"`, `"zstd"`, "name=Ann/\t" + `id=7 name="Ann" change="U"` + "\n", "-INT32"}},
 		"Avro from JSON":           {objects + avroFiles + "topics=\ntopics.regex=eu.*\n" + transformed("ReplaceField$Value exclude=ssn", "InsertField$Value offset.field=o"), []string{"eu.People/partition=0/", "born=9000", "o=0", "-INT32", "-078"}},
+		"an object for each value": {objects + asBytes + "topics=plain\nflush.size=1", []string{`newlines = "refuse"`, "leave this connector in Connect", `-"ssn"`}},
+		"objects with many values": {objects + asBytes + "flush.size=100\nformat.bytearray.separator=\\n", []string{`"ssn"`, "-newlines"}},
 		"a proxy":                  {objects + "s3.proxy.url=http://me:hunter2@127.0.0.1:1", []string{"HTTPS_PROXY", "-hunter2"}},
 		"GCS":                      {"connector.class=io.confluent.connect.gcs.GcsSinkConnector\ngcs.bucket.name=lake\ngcs.compression.type=gzip\n" + ownFormat + "gcs.format.json.JsonFormat", []string{"[sinks.c0.gcs]", `prefix = "topics/people"`, `"gzip"`, "partition=0/"}},
 		"Azure":                    {"connector.class=AzureBlobStorageSinkConnector\nazblob.account.name=lake\nazblob.account.key=aHVudGVy\n" + ownFormat + "azure.blob.format.parquet.ParquetFormat", []string{"[sinks.c0.azure]", `container = "default"`, `ssn="078"`, "-aHVudGVy"}},

@@ -31,6 +31,7 @@ const (
 	debeziumJDBC = "connector.class=io.debezium.connector.jdbc.JdbcSinkConnector\ntopics=people\nconnection.url=jdbc:postgresql://db.invalid/shop\nconnection.username=u\n"
 	search       = "connector.class=io.confluent.connect.elasticsearch.ElasticsearchSinkConnector\ntopics=people\nconnection.url=http://127.0.0.1:1\n"
 	objects      = "connector.class=io.confluent.connect.s3.S3SinkConnector\ntopics=people\ns3.bucket.name=lake\nformat.class=io.confluent.connect.s3.format.json.JsonFormat\n"
+	asBytes      = "format.class=io.confluent.connect.s3.format.bytearray.ByteArrayFormat\nvalue.converter=ByteArrayConverter\n"
 	parquet      = "format.class=io.confluent.connect.s3.format.parquet.ParquetFormat\n"
 	iceberg      = "connector.class=org.apache.iceberg.connect.IcebergSinkConnector\ntopics=people\niceberg.catalog.type=rest\niceberg.catalog.uri=http://127.0.0.1:1\n"
 )
@@ -175,6 +176,8 @@ func TestASettingThatCannotBeTranslatedRefusesOnlyItsConnector(t *testing.T) {
 		objects + plain + "format.class=io.confluent.connect.s3.format.avro.AvroFormat":                                      "format.class",
 		objects + transformed("InsertField$Value offset.field=o"):                                                            "transforms",
 		objects + "partitioner.class=TimeBasedPartitioner\ntimezone=UTC\npath.format=HH/mm\npartition.duration.ms=600000":    "partition.duration.ms",
+		objects + asBytes + "format.bytearray.separator=":                                                                    "format.bytearray.separator",
+		objects + asBytes + `format.bytearray.separator=\\n`:                                                                 "format.bytearray.separator",
 		iceberg + "iceberg.tables=db.t\niceberg.catalog.type=hive":                                                           "iceberg.catalog.type",
 		jdbc + "table.name.format=good":                                                                                      "connector.class",
 	} {
