@@ -25,6 +25,8 @@ type target struct {
 	meta []sinks.Column
 	// declared lists fields that need an entry among the columns.
 	declared []string
+	// millis is the declared field whose number is read as a time, but stored as a number.
+	millis   string
 	timeZone string
 	// nilWhen is the condition for a record that the sink receives as a tombstone, or "".
 	nilWhen string
@@ -125,7 +127,11 @@ func (p *pipeline) columns(to target) (columns, conversions []sinks.Column) {
 			columns = append(columns, v.column(f.name, to))
 		}
 		if !needsColumn && slices.Contains(to.declared, f.name) {
-			columns = append(columns, sinks.Column{Name: f.name})
+			declared := sinks.Column{Name: f.name}
+			if f.name == to.millis {
+				declared.Unit = "ms"
+			}
+			columns = append(columns, declared)
 		}
 	}
 	return columns, conversions

@@ -97,35 +97,50 @@ var timeParts = map[string]struct {
 
 func (p *pipeline) byTime(f *folders, pattern string, duration time.Duration) {
 	s := p.settings
+	zone := s.required("timezone")
+	// In another zone, a day can begin at 01:00 when the clocks go forward.
+	startsOnTheHour := zone == "UTC" && (duration == time.Hour || duration == 24*time.Hour)
 	for _, part := range splitPattern(pattern) {
 		known, isKnown := timeParts[part.letters]
 		switch {
 		case part.letters != "" && !isKnown, strings.ContainsAny(part.literal, "{}"):
 			s.refuse("path.format", "%q has no equivalent among Forebay's placeholders", cmp.Or(part.letters, part.literal))
+		case isKnown && startsOnTheHour && known.unit < duration: // the folder is named after the start of the period
+			known.placeholder = "00"
 		case isKnown && (duration <= 0 || known.unit%duration != 0):
 			s.refuse("partition.duration.ms", "Forebay does not round times, so the duration must divide the smallest unit of path.format")
 		}
 		f.path += known.placeholder + part.literal
 	}
 	f.path = strings.Trim(f.path, "/")
-	if zone := s.required("timezone"); zone != "UTC" {
+	if zone != "UTC" {
 		f.keys.text("timeZone", zone)
 	}
 	switch s.choice("timestamp.extractor", "Wallclock", "Record", "RecordField") {
 	case "Wallclock":
 		s.notef("Forebay chooses a folder by the record's timestamp, so that a repeated delivery finds the same one. The connector used the time of writing (timestamp.extractor=Wallclock).")
 	case "RecordField":
-		p.timeFromField(f)
+		p.timeFromField(f, zone)
 	}
 }
 
-func (p *pipeline) timeFromField(f *folders) {
+func (p *pipeline) timeFromField(f *folders, zone string) {
 	v, column := p.pathField("timestamp.field", cmp.Or(p.text("timestamp.field"), "timestamp"))
-	if hasTypedObjects(p.settings) && column != "" && v.kind == timestampKind {
-		f.to.declared = append(f.to.declared, column)
-		f.keys.text("timeColumn", column)
+	if !hasTypedObjects(p.settings) || column == "" {
+		f.to.meta = append(f.to.meta, sinks.Column{Name: "meta.time", Value: v.String(), Type: "timestamp", Unit: "ms"})
+		f.keys.text("timeColumn", "meta.time")
 		return
 	}
-	f.to.meta = append(f.to.meta, sinks.Column{Name: "meta.time", Value: v.String(), Type: "timestamp", Unit: "ms"})
-	f.keys.text("timeColumn", "meta.time")
+	switch {
+	case v.kind == timestampKind:
+	case v.kind == textKind && zone == "UTC": // text can be a date, which only the connector shifts into another zone
+	case v.kind == integerKind && !v.isNarrow && p.row.isOriginal(column) && objectFormat(p.settings) == parquetFormat:
+		f.to.millis = column
+	case v.kind == unknownKind:
+		p.refuse("timestamp.field", "the type of %q is not known: import the connector when Kafka is reachable and the topic has a record with that field", column)
+	default:
+		p.refuse("timestamp.field", "the import supports a timestamp, text if the timezone is UTC, and for Parquet also a 64-bit number that no transform has changed")
+	}
+	f.to.declared = append(f.to.declared, column)
+	f.keys.text("timeColumn", column)
 }

@@ -158,6 +158,9 @@ func (p *pipeline) parquet(out *sink, to target) {
 			types.text(tomldoc.Key(f.name), name)
 		}
 	}
+	if to.millis != "" { // its unit would make it a timestamp
+		types.text(tomldoc.Key(to.millis), "INT64")
+	}
 	out.keys.table("types", types)
 	p.typedColumns(out, to)
 	s.notef("In Parquet files, 32-bit numbers that are nested or added later get 64 bits, times of day get microseconds, and change events get the column _op. " +

@@ -46,6 +46,8 @@ func newChangeImporter(t *testing.T) (_ importer, avroTopic string) {
 	for _, topic := range []string{"rows", "typedRows", "avroRows"} {
 		topics[topic] = append(topics[topic], record.Record{Key: []byte("8")})
 	}
+	topics["timed"] = []record.Record{{Value: []byte(`{"schema":{"type":"struct","fields":[{"field":"ms","type":"int64"},{"field":"iso","type":"string"}]},` +
+		`"payload":{"ms":1772359200123,"iso":"2026-03-02T01:00:00+02:00"}}`)}}
 	deletion := changeEvent("d", `{"id":7,"name":"Ann"}`, "null")
 	topics["changes"] = []record.Record{changeEvent("u", "null", `{"id":7,"name":"Ann"}`), deletion, {Key: deletion.Key}}
 	return importerOf(t, topics), "topics=avroRows\nvalue.converter=io.confluent.connect.avro.AvroConverter\nvalue.converter.schema.registry.url=" + server.URL + "\n"
@@ -61,6 +63,7 @@ func TestFormerAndRelatedConnectorsAreTranslated(t *testing.T) {
 		unwrap    = "transforms=u\ntransforms.u.type=io.debezium.transforms.UnwrapFromEnvelope\n"
 		upserts   = jdbc + changes + "insert.mode=upsert\npk.mode=record_key\ndelete.enabled=true\n"
 		avroFiles = "format.class=io.confluent.connect.s3.format.avro.AvroFormat\n"
+		byTime    = objects + parquet + "topics=timed\npartitioner.class=HourlyPartitioner\ntimestamp.extractor=RecordField\n"
 		ownFormat = "topics=people\nformat.class=io.confluent.connect."
 	)
 	deletes := []string{`id=7 name="Ann" change="U"`, "\ndelete id=7", "filtered out", "-id=8"}
@@ -93,6 +96,9 @@ func TestFormerAndRelatedConnectorsAreTranslated(t *testing.T) {
 		"Avro from JSON":           {objects + avroFiles + "topics=\ntopics.regex=eu.*\n" + transformed("ReplaceField$Value exclude=ssn", "InsertField$Value offset.field=o"), []string{"eu.People/partition=0/", "born=9000", "o=0", "-INT32", "-078"}},
 		"an object for each value": {objects + asBytes + "topics=plain\nflush.size=1", []string{`newlines = "refuse"`, "leave this connector in Connect", `-"ssn"`}},
 		"objects with many values": {objects + asBytes + "flush.size=100\nformat.bytearray.separator=\\n", []string{`"ssn"`, "-newlines"}},
+		"days with an hour":        {objects + "partitioner.class=TimeBasedPartitioner\ntimezone=UTC\ntimestamp.extractor=Record\npath.format=dd/HH/mm\npartition.duration.ms=86400000", []string{"01/00/00/\t"}},
+		"Parquet by a number":      {byTime + "timezone=Europe/Oslo\ntimestamp.field=ms", []string{"day=01/hour=11/", "ms=1772359200123"}},
+		"Parquet by text":          {byTime + "timezone=UTC\ntimestamp.field=iso", []string{"day=01/hour=23/", `iso="2026-03-02T01:00:00+02:00"`}},
 		"a proxy":                  {objects + "s3.proxy.url=http://me:hunter2@127.0.0.1:1", []string{"HTTPS_PROXY", "-hunter2"}},
 		"GCS":                      {"connector.class=io.confluent.connect.gcs.GcsSinkConnector\ngcs.bucket.name=lake\ngcs.compression.type=gzip\n" + ownFormat + "gcs.format.json.JsonFormat", []string{"[sinks.c0.gcs]", `prefix = "topics/people"`, `"gzip"`, "partition=0/"}},
 		"Azure":                    {"connector.class=AzureBlobStorageSinkConnector\nazblob.account.name=lake\nazblob.account.key=aHVudGVy\n" + ownFormat + "azure.blob.format.parquet.ParquetFormat", []string{"[sinks.c0.azure]", `container = "default"`, `ssn="078"`, "-aHVudGVy"}},
