@@ -8,6 +8,8 @@ type keyShape struct {
 	copies []field
 	// extracted is the path that ExtractField has followed.
 	extracted []string
+	// renames has the old and the new name of each field that ReplaceField has renamed.
+	renames [][2]string
 	// unsupported is a transform that refuses the connector if that uses the key.
 	unsupported *settings
 	// overridesRow is true if the mapping itself stores the key, instead of a column for each field.
@@ -15,6 +17,10 @@ type keyShape struct {
 }
 
 func (k *keyShape) transform(s settings, class string) {
+	if class == "ReplaceField" {
+		k.rename(s)
+		return
+	}
 	if class != "ExtractField" {
 		k.unsupported = &s
 		return
@@ -26,7 +32,37 @@ func (k *keyShape) transform(s settings, class string) {
 			k.unsupported = &s
 		}
 	}
-	k.extracted = append(k.extracted, path...)
+	k.extracted = append(k.extracted, k.originalPath(path)...)
+}
+
+// rename supports only the first transform of the record's own key, and only if that keeps all fields.
+func (k *keyShape) rename(s settings) {
+	dropsFields := slices.ContainsFunc([]string{"include", "exclude", "whitelist", "blacklist"}, func(key string) bool { return s.raw(key) != "" })
+	if dropsFields || k.copies != nil || len(k.extracted)+len(k.renames) > 0 {
+		k.unsupported = &s
+		return
+	}
+	k.renames = s.pairs("renames")
+}
+
+// originalPath returns a path in the present key with the names that the record has.
+func (k *keyShape) originalPath(path []string) []string {
+	for _, pair := range k.renames {
+		if len(k.extracted) == 0 && len(path) > 0 && pair[1] == path[0] {
+			return slices.Concat(pair[:1], path[1:])
+		}
+	}
+	return path
+}
+
+// presentName is the inverse of originalPath.
+func (k *keyShape) presentName(name string) string {
+	for _, pair := range k.renames {
+		if len(k.extracted) == 0 && pair[0] == name {
+			return pair[1]
+		}
+	}
+	return name
 }
 
 func (p *pipeline) valueToKey(s settings) {
@@ -44,7 +80,7 @@ func (p *pipeline) valueToKey(s settings) {
 // usesKey raises what could not be translated about the key.
 func (p *pipeline) usesKey() {
 	if s := p.keys.unsupported; s != nil {
-		s.refuse("type", "the connector uses the record's key, and the import can transform a key only with ValueToKey and one ExtractField")
+		s.refuse("type", "the connector uses the record's key, and the import can transform a key only with ValueToKey, one ExtractField, and the renames of one ReplaceField")
 	}
 	if p.keys.copies != nil {
 		return
@@ -76,7 +112,7 @@ func (p *pipeline) keyValue(path ...string) value {
 		}
 		return p.keys.copies[i].value
 	}
-	path = slices.Concat(p.keys.extracted, path)
+	path = slices.Concat(p.keys.extracted, p.keys.originalPath(path))
 	v := value{expression: access(p.key.decoded(), path)}
 	if s := p.sample.key.at(path); s != nil && !s.kind.isTime() && s.kind != decimalKind {
 		v.kind, v.isNarrow = s.kind, s.isNarrow
@@ -96,7 +132,7 @@ func (p *pipeline) keyFieldNames() (names []string) {
 	}
 	if s := p.sample.key.at(p.keys.extracted); s != nil && p.keys.copies == nil {
 		for _, part := range s.parts {
-			names = append(names, part.name)
+			names = append(names, p.keys.presentName(part.name))
 		}
 	}
 	return names
@@ -104,7 +140,7 @@ func (p *pipeline) keyFieldNames() (names []string) {
 
 // mergesKey reports whether the mapping can decode the record's own key together with its value.
 func (p *pipeline) mergesKey() bool {
-	return p.keys.copies == nil && len(p.keys.extracted)+len(p.extracted) == 0 && p.value.hasSchema() &&
+	return p.keys.copies == nil && len(p.keys.extracted)+len(p.keys.renames)+len(p.extracted) == 0 && p.value.hasSchema() &&
 		p.key.hasFields() && (!p.key.usesRegistry() || p.value.usesRegistry())
 }
 

@@ -52,7 +52,7 @@ var predicateRules = []Rule{
 }
 
 var anyTransformRules = []Rule{
-	translated("type", "One of the transforms below. Any other refuses the connector. Of the `$Key` variants, only `ExtractField` is supported if the connector uses the key."),
+	translated("type", "One of the transforms below. Any other refuses the connector. Of the `$Key` variants, only `ExtractField` and the `renames` of `ReplaceField` are supported if the connector uses the key."),
 	translated("predicate negate", "A transform other than `Filter` may depend only on `TopicNameMatches`, or on a negated `RecordIsTombstone`."),
 	irrelevant("replace.null.with.default plugin.version"),
 }

@@ -91,8 +91,8 @@ func (p *pipeline) debeziumTransform(s settings) {
 	names := []string{"op", "ts", "offset", "source", "target"}
 	if p.key.format != plainJSON { // the transform omits a key without a schema
 		p.usesKey()
-		if p.keys.copies != nil {
-			s.refuse("type", "the import does not support it after ValueToKey")
+		if p.keys.copies != nil || len(p.keys.renames) > 0 {
+			s.refuse("type", "the import does not support it after ValueToKey or ReplaceField$Key")
 		}
 		names, parts["key"] = append(names, "key"), "key == nil ? nil : "+access(p.key.decoded(), p.keys.extracted)
 	}

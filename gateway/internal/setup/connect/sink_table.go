@@ -126,7 +126,7 @@ func (p *pipeline) recordKey(t jdbcTable, listed []string) []string {
 		p.keyColumn(names[0], p.keyValue())
 	case len(names) == 1 && p.keys.copies == nil && p.sample.key == nil:
 		whole := p.keyValue()
-		p.keyColumn(names[0], whole.call(`(type(X) == "map" ? `+access("X", names)+" : X)", unknownKind))
+		p.keyColumn(names[0], whole.call(`(type(X) == "map" ? `+access("X", p.keys.originalPath(names))+" : X)", unknownKind))
 	default:
 		for _, name := range names {
 			p.keyColumn(name, p.keyValue(name))

@@ -99,6 +99,8 @@ func TestFormerAndRelatedConnectorsAreTranslated(t *testing.T) {
 		"days with an hour":        {objects + "partitioner.class=TimeBasedPartitioner\ntimezone=UTC\ntimestamp.extractor=Record\npath.format=dd/HH/mm\npartition.duration.ms=86400000", []string{"01/00/00/\t"}},
 		"Parquet by a number":      {byTime + "timezone=Europe/Oslo\ntimestamp.field=ms", []string{"day=01/hour=11/", "ms=1772359200123"}},
 		"Parquet by text":          {byTime + "timezone=UTC\ntimestamp.field=iso", []string{"day=01/hour=23/", `iso="2026-03-02T01:00:00+02:00"`}},
+		"a renamed key":            {upserts + transformed("ExtractNewRecordState", "ReplaceField$Value renames=id:user_no", "ReplaceField$Key renames=id:user_no"), []string{`key = ["user_no"]`, `"user_no":7`, `-"id":7`, "-refused:"}},
+		"a renamed key as an ID":   {search + changes + transformed("ExtractNewRecordState", "ReplaceField$Key renames=id:no", "ExtractField$Key field=no"), []string{`"_id":"7"`}},
 		"a proxy":                  {objects + "s3.proxy.url=http://me:hunter2@127.0.0.1:1", []string{"HTTPS_PROXY", "-hunter2"}},
 		"GCS":                      {"connector.class=io.confluent.connect.gcs.GcsSinkConnector\ngcs.bucket.name=lake\ngcs.compression.type=gzip\n" + ownFormat + "gcs.format.json.JsonFormat", []string{"[sinks.c0.gcs]", `prefix = "topics/people"`, `"gzip"`, "partition=0/"}},
 		"Azure":                    {"connector.class=AzureBlobStorageSinkConnector\nazblob.account.name=lake\nazblob.account.key=aHVudGVy\n" + ownFormat + "azure.blob.format.parquet.ParquetFormat", []string{"[sinks.c0.azure]", `container = "default"`, `ssn="078"`, "-aHVudGVy"}},

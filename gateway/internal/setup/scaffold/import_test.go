@@ -181,6 +181,7 @@ func TestASettingThatCannotBeTranslatedRefusesOnlyItsConnector(t *testing.T) {
 		objects + "partitioner.class=TimeBasedPartitioner\ntimezone=America/Santiago\npath.format=dd/HH\npartition.duration.ms=86400000":          "partition.duration.ms",
 		objects + parquet + "partitioner.class=DailyPartitioner\ntimezone=America/Lima\ntimestamp.extractor=RecordField\ntimestamp.field=ssn":     "timestamp.field",
 		objects + parquet + "topics=empty\npartitioner.class=DailyPartitioner\ntimezone=UTC\ntimestamp.extractor=RecordField\ntimestamp.field=at": "timestamp.field",
+		jdbc + "pk.mode=record_key\npk.fields=k\n" + transformed("ReplaceField$Key renames=a:k exclude=b"):                                        "transforms.t0.type",
 		iceberg + "iceberg.tables=db.t\niceberg.catalog.type=hive":                                                                                "iceberg.catalog.type",
 		jdbc + "table.name.format=good":                                                                                                           "connector.class",
 	} {

@@ -37,6 +37,7 @@ func TestAnImportAlsoFitsTheRecordsThatItCouldNotSample(t *testing.T) {
 		"a key from the value":    {connector: jdbc + jsonKeys + "insert.mode=upsert\npk.mode=record_value\npk.fields=id\n", key: structKey, value: withSchema, want: `"id":1`, lacks: "site"},
 		"a key with fields":       {connector: byKey + "insert.mode=upsert\npk.fields=id,site\n", key: structKey, value: withSchema, want: `"id":7`},
 		"a key that is a number":  {connector: byKey + "insert.mode=upsert\npk.fields=id\n", key: plainKey, value: withSchema, want: `"id":7`},
+		"a renamed key":           {connector: byKey + "insert.mode=upsert\npk.fields=no\n" + transformed("ReplaceField$Key renames=id:no"), key: structKey, value: withSchema, want: `"no":7`, lacks: `"id":7`},
 		"an appended key":         {connector: byKey, key: structKey, value: withSchema, want: `"id":7`},
 		"a part of that key":      {connector: byKey + "pk.fields=id\n", key: structKey, value: withSchema, want: `"id":7`, lacks: "site"},
 		"an appended number":      {connector: byKey + "pk.fields=id\n", key: plainKey, value: withSchema, want: `"id":7`},
