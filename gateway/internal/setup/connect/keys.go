@@ -30,11 +30,12 @@ func (k keySet) under(prefix string) keySet {
 const sharedJDBCKeys keySet = ` connection.url connection.user connection.password auto.create auto.evolve batch.size db.timezone
 	delete.enabled dialect.name fields.whitelist insert.mode max.retries pk.fields pk.mode retry.backoff.ms table.name.format `
 
-// Confluent's connector passes connection.* to the driver. The supported drivers have no property "username", and none with a dot.
+// Confluent's connector passes connection.* to the driver. The supported drivers have no property "username", none that
+// names the driver, and none with a dot.
 const confluentJDBCKeys = sharedJDBCKeys + `date.calendar.system date.timezone jdbc.credentials.provider.* mssql.use.merge.holdlock
 	quote.sql.identifiers replace.null.with.default sql.complex.types.enable string.output.value.column.name table.types
 	timestamp.fields.list timestamp.fields.whitelist timestamp.precision.mode trim.sensitive.log
-	connection.attempts connection.backoff.ms !connection.*.* !connection.username connection.*`
+	connection.attempts connection.backoff.ms !connection.*.* !connection.username !connection.driver* connection.*`
 
 const aivenJDBCKeys = sharedJDBCKeys + `oracle.net.* sql.quote.identifiers table.name.normalize topics.to.tables.mapping`
 

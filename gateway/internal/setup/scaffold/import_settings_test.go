@@ -20,6 +20,7 @@ func TestASettingThatItsConnectorDoesNotReadIsListedAndHasNoEffect(t *testing.T)
 		{jdbc, "auto.evolv=true", "auto.evolve"},
 		{jdbc, "task.max=2", "tasks.max"},
 		{jdbc, "table.name.normalize=true", ""},
+		{jdbc, "connection.driver_class=org.postgresql.Driver", ""},
 		{jdbc, "connection.ds.pool.size=5", ""},
 		{jdbc, "value.converter.schemas.enable=false", ""},
 		{jdbc, "transforms.unlisted.type=com.example.Own", ""},
