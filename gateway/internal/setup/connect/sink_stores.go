@@ -2,6 +2,7 @@ package connect
 
 import (
 	"cmp"
+	"os"
 	"slices"
 	"strings"
 )
@@ -83,11 +84,19 @@ func (p *pipeline) gcs() []sink {
 		s.notef("Set GOOGLE_APPLICATION_CREDENTIALS to a file with the content of gcs.credentials.json, because %s cannot be resolved here.", unresolved)
 	} else if content != "" {
 		out.keys.text("credentialsFile", p.storeFile("gcs.json", content))
+	} else if file := s.text("credentials.path"); file != "" && !exists(file) {
+		// The path is not repeated, because people also paste the key itself there.
+		s.notef("Set GOOGLE_APPLICATION_CREDENTIALS to a copy of the file in gcs.credentials.path, because that file is not on this machine.")
 	} else {
-		out.keys.text("credentialsFile", s.text("credentials.path"))
+		out.keys.text("credentialsFile", file)
 	}
 	s.noteProxy("proxy.url", "")
 	return p.objects(out, "gcs.compression.type")
+}
+
+func exists(file string) bool {
+	_, err := os.Stat(file)
+	return err == nil
 }
 
 func (p *pipeline) azure() []sink {

@@ -137,6 +137,7 @@ func TestTheCredentialsOfAStoreAreTranslatedAndKeptOutOfTheConfiguration(t *test
 			"s3.credentials.provider.access_key_id=a1\ns3.credentials.provider.secret_access_key=hunter2": `secretKey = "${file:`,
 		objects + "connector.class=GcsSinkConnector\ngcs.bucket.name=lake\n" +
 			`gcs.credentials.json={"type":"authorized_user","client_id":"a","client_secret":"hunter2","refresh_token":"hunter3"}`: `credentialsFile = "c0.gcs.json"`,
+		objects + "connector.class=GcsSinkConnector\ngcs.bucket.name=lake\ngcs.credentials.path=/missing/hunter.json":                                 "Set GOOGLE_APPLICATION_CREDENTIALS",
 		catalog("rest.sigv4-enabled=true client.region=eu-west-1 rest.access-key-id=a1 rest.secret-access-key=hunter2"):                               `region = "eu-west-1", accessKey =`,
 		catalog("s3.sse.type=kms s3.sse.key=alias/lake s3.write.storage-class=STANDARD_IA"):                                                           `encryption = "kms", kmsKey = "alias/lake"`,
 		catalog("adls.auth.shared-key.account.key=hunter22 gcs.no-auth=true"):                                                                         `azure = { accountKey =`,
