@@ -126,7 +126,11 @@ func (p *pipeline) extractField(s settings) {
 // extractNewRecordState leaves other records as they are, like the transform.
 func (p *pipeline) extractNewRecordState(s settings) {
 	if p.value.format == plainJSON || (p.sample.isEnvelopeKnown && !p.sample.isEnvelope) {
-		s.notef("ExtractNewRecordState was left out, because it changes only Debezium's change events with schemas, and the sampled records are not such events.")
+		reason := "the sampled records are not such events"
+		if p.value.format == plainJSON {
+			reason = "the value converter has schemas.enable=false"
+		}
+		s.notef("ExtractNewRecordState was left out, because it changes only Debezium's change events with schemas, and %s.", reason)
 		if s.choice("drop.tombstones", "true", "false") == "true" && s.text("delete.tombstone.handling.mode") != "rewrite-with-tombstone" {
 			p.require("value != nil")
 		}

@@ -101,6 +101,7 @@ func TestFormerAndRelatedConnectorsAreTranslated(t *testing.T) {
 		"Parquet by text":          {byTime + "timezone=UTC\ntimestamp.field=iso", []string{"day=01/hour=23/", `iso="2026-03-02T01:00:00+02:00"`}},
 		"a renamed key":            {upserts + transformed("ExtractNewRecordState", "ReplaceField$Value renames=id:user_no", "ReplaceField$Key renames=id:user_no"), []string{`key = ["user_no"]`, `"user_no":7`, `-"id":7`, "-refused:"}},
 		"a renamed key as an ID":   {search + changes + transformed("ExtractNewRecordState", "ReplaceField$Key renames=id:no", "ExtractField$Key field=no"), []string{`"_id":"7"`}},
+		"no schemas to unwrap":     {search + plain + transformed("ExtractNewRecordState"), []string{"has schemas.enable=false", "-unwrap ="}},
 		"a proxy":                  {objects + "s3.proxy.url=http://me:hunter2@127.0.0.1:1", []string{"HTTPS_PROXY", "-hunter2"}},
 		"GCS":                      {"connector.class=io.confluent.connect.gcs.GcsSinkConnector\ngcs.bucket.name=lake\ngcs.compression.type=gzip\n" + ownFormat + "gcs.format.json.JsonFormat", []string{"[sinks.c0.gcs]", `prefix = "topics/people"`, `"gzip"`, "partition=0/"}},
 		"Azure":                    {"connector.class=AzureBlobStorageSinkConnector\nazblob.account.name=lake\nazblob.account.key=aHVudGVy\n" + ownFormat + "azure.blob.format.parquet.ParquetFormat", []string{"[sinks.c0.azure]", `container = "default"`, `ssn="078"`, "-aHVudGVy"}},
