@@ -43,6 +43,7 @@ var storageRules = []Rule{
 	translated("partitioner.class partition.field.name path.format partition.duration.ms timezone timestamp.extractor timestamp.field",
 		"`path`, `timeZone` and `timeColumn`, for the default, field, daily, hourly and time-based partitioners."),
 	translated("format.class parquet.codec avro.codec format.bytearray.separator", "`format` and `compression`."),
+	translated("flush.size", "No key, unless it is 1 with `ByteArrayFormat`. The sink then refuses values that contain a line break."),
 	translated("rotate.schedule.interval.ms rotate.interval.ms", "`gather.time`, which is five minutes if neither is set."),
 	translated("behavior.on.null.values", "`mapping.when`. The value `write` is refused."),
 	refused("store.kafka.keys store.kafka.headers", "false", "Forebay writes no separate objects for keys and headers"),
@@ -50,7 +51,7 @@ var storageRules = []Rule{
 	refused("schema.compatibility", "NONE BACKWARD FULL", "Forebay does not project records onto an older schema"),
 	refused("json.decimal.format", "BASE64", "Forebay keeps the decimals of JSON as they arrive"),
 	refused("storage.class", "S3Storage GcsStorage AzureBlobStorage", noCustomCode),
-	irrelevant("flush.size locale file.delim filename.offset.zero.pad.width format.bytearray.extension *retry.backoff.ms shutdown.timeout.ms schemas.cache.config " +
+	irrelevant("locale file.delim filename.offset.zero.pad.width format.bytearray.extension *retry.backoff.ms shutdown.timeout.ms schemas.cache.config " +
 		"schema.cache.size enhanced.avro.schema.support connect.meta.data allow.optional.map.keys schema.generator.class keys.format.class headers.format.class " +
 		"tombstone.encoded.partition append.late.data rotate.file.on.partition.change partitioner.max.open.files reporter.*"),
 }
