@@ -33,6 +33,7 @@ type cache struct {
 
 	schemaLookups  flights.Group[schemaKey]
 	outlineLookups flights.Group[reference]
+	confirmations  flights.Group[use]
 
 	mu      sync.RWMutex
 	schemas map[schemaKey]*entry

@@ -69,18 +69,22 @@ func (c *Client) fetchFor(ctx context.Context, u use) error {
 			return err
 		case errors.Is(err, ErrUnknown):
 			return cmp.Or(c.checkOtherContexts(ctx, u, ""), err)
-		case err != nil || s == nil || s.confirmed.has(u): // the caller asks again for an evicted schema
+		case err != nil || s == nil: // the caller asks again for an evicted schema
 			return err
 		default:
-			if _, isRegistered := s.newest[u.subject()]; !isRegistered {
-				err = c.checkOtherContexts(ctx, u, s.source)
-			}
-			if err == nil {
-				s.confirmed.add(u)
-			}
-			return err
+			return c.cache.confirmations.Do(ctx, u, func() error { return c.confirm(ctx, s, u) })
 		}
 	})
+}
+
+func (c *Client) confirm(ctx context.Context, s *Schema, u use) error {
+	if _, isRegistered := s.newest[u.subject()]; !isRegistered && !s.confirmed.has(u) {
+		if err := c.checkOtherContexts(ctx, u, s.source); err != nil {
+			return err
+		}
+	}
+	s.confirmed.add(u)
+	return nil
 }
 
 func (c *Client) mayBeLinked(u use) bool { return c.assumesContext && !u.ref.ByGUID && u.topic != "" }

@@ -37,7 +37,8 @@ func TestSinksShareTheSchemasOfTheirNode(t *testing.T) {
 		}
 	}
 	// A schema needs its own text, its subjects, their versions, and the text of each other version.
-	const own, withHistory = 3, 3 + versions - 1
+	// Its subject is not that of the topic, so one more request looks for its ID in other contexts.
+	const own, withHistory = 4, 4 + versions - 1
 
 	deliver := func(offset int, names ...string) {
 		t.Helper()
