@@ -166,8 +166,7 @@ func (f *Filler) refuseSource(c *sqlmodel.Column, field *typed.Field, code notic
 		problem = coarseReason(l, c)
 	case isNumeric(c) && field.Class.IsTemporal(): // no ALTER knows the unit of the stored numbers
 		problem = errTimeAsNumber
-		advice = "to store the number that the producer sent, set mapping.logicalTypes; to convert the time, give the column in mapping.columns " +
-			"the unit of the numbers that it already stores; otherwise, replace it with a date or time column"
+		advice = "set a unit in mapping.columns that matches the stored numbers, set mapping.logicalTypes to keep the producer's numbers, or use a time column"
 	}
 	reason = c.Refuse(problem)
 	f.note(Refusal(code, c.Name, reason.Error(), advice))
