@@ -43,7 +43,7 @@ func ShowColumns(f record.Findings) *SinkColumns {
 		if use.Unit != "" {
 			shown.Units[name] = use.Unit
 		}
-		if record.QuotesDocuments(use) {
+		if use.QuotesDocuments {
 			shown.QuotedDocuments = append(shown.QuotedDocuments, name)
 		}
 	}

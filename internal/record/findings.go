@@ -34,17 +34,9 @@ type ColumnUse struct {
 	Unit string
 	// Misfits counts the values that went into the rest column, because this one cannot hold them.
 	Misfits int64
-	// quotesDocuments is true if text that is a JSON document was stored as a JSON string.
-	quotesDocuments bool
+	// QuotesDocuments is true if text that is a JSON document was stored as a JSON string.
+	QuotesDocuments bool
 }
-
-// NoteQuotedDocument records that a column has stored the text of a JSON document as a string.
-func NoteQuotedDocument(f *Findings, column string) {
-	f.NoteColumn(column, ColumnUse{quotesDocuments: true})
-}
-
-// QuotesDocuments reports whether [NoteQuotedDocument] was called for a column.
-func QuotesDocuments(use ColumnUse) bool { return use.quotesDocuments }
 
 // NoteUnused adds a field that no column takes.
 func (f *Findings) NoteUnused(name []byte) {
@@ -72,7 +64,7 @@ func (f *Findings) NoteColumn(name string, use ColumnUse) {
 	}
 	f.Columns[name] = ColumnUse{
 		Rows: sum.Rows + use.Rows, Filled: sum.Filled || use.Filled, Unit: cmp.Or(sum.Unit, use.Unit),
-		Misfits: sum.Misfits + use.Misfits, quotesDocuments: sum.quotesDocuments || use.quotesDocuments,
+		Misfits: sum.Misfits + use.Misfits, QuotesDocuments: sum.QuotesDocuments || use.QuotesDocuments,
 	}
 }
 

@@ -72,7 +72,7 @@ func (w *Watch) Row(values []Value) {
 	w.empty = empty
 	for _, i := range w.quoting {
 		if v := &values[i]; v.Class == Text && isDocument(v.Bytes) {
-			record.NoteQuotedDocument(&w.found, w.columns[i].Name)
+			w.found.NoteColumn(w.columns[i].Name, record.ColumnUse{QuotesDocuments: true})
 		}
 	}
 	for _, i := range w.bare {

@@ -29,7 +29,7 @@ func TestWatchFindsUnitsAndEmptyColumns(t *testing.T) {
 		"right": {Rows: 2, Filled: true}, "stated": {Rows: 2, Filled: true},
 		"clock": {Rows: 2, Filled: true, Unit: record.UnknownUnit},
 	}}
-	if diff := cmp.Diff(want, tally.Findings(), cmp.AllowUnexported(record.ColumnUse{})); diff != "" {
+	if diff := cmp.Diff(want, tally.Findings()); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -55,7 +55,7 @@ func TestWatchFindsDocumentsThatBecomeStrings(t *testing.T) {
 		w.Row([]typed.Value{typed.OfText(c.text)})
 		var tally record.Tally
 		w.Report(tally.Attach(t.Context()))
-		if got := record.QuotesDocuments(tally.Findings().Columns["details"]); got != c.want {
+		if got := tally.Findings().Columns["details"].QuotesDocuments; got != c.want {
 			t.Errorf("%q with %+v: got %v", c.text, rules, got)
 		}
 	}

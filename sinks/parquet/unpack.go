@@ -6,15 +6,18 @@ import (
 	"forebay/internal/typed"
 )
 
-// Field describes the type, for another format that stores what [FieldType.Pack] has converted.
-func (t *FieldType) Field() Field { return t.column().Field }
-
-// Unpack reads the beginning of a cell. part counts the type and its Fields depth first, from 0.
+// Unpacker describes the type, for another format that stores what [FieldType.Pack] has converted.
+//
+// unpack reads the beginning of a cell. part counts the type and its Fields depth first, from 0.
 //
 // A nested part has the class JSON, and is followed by the cells of its parts: once for a Struct, and
 // Int times for a List or a Map. A Decimal, a Uint64 and a UUID are given as text. The value may share
 // the memory of the cell.
-func (t *FieldType) Unpack(part int, cell []byte) (v typed.Value, rest []byte) {
+func (t *FieldType) Unpacker() (_ Field, unpack func(part int, cell []byte) (v typed.Value, rest []byte)) {
+	return t.column().Field, t.unpack
+}
+
+func (t *FieldType) unpack(part int, cell []byte) (v typed.Value, rest []byte) {
 	c := t.parts[part]
 	switch {
 	case cell[0] == cellNull:

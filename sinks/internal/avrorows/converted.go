@@ -20,7 +20,8 @@ const uint64Digits = 20
 
 // converted encodes a cell that package parquet has packed, or a part of one.
 type converted struct {
-	of *parquet.FieldType
+	of     *parquet.FieldType
+	unpack unpack
 	// part is the argument of [parquet.FieldType.Unpack].
 	part     int
 	nullable bool
@@ -32,20 +33,25 @@ type converted struct {
 
 // converter builds the parts of one type.
 type converter struct {
-	of    *parquet.FieldType
-	parts int
+	of     *parquet.FieldType
+	unpack unpack
+	parts  int
 	// namespace is that of the named types.
 	namespace string
 }
 
+// unpack is the function of [parquet.FieldType.Unpacker].
+type unpack func(part int, cell []byte) (v typed.Value, rest []byte)
+
 // newConverted returns the encoding for a field. declared may be nil. It gives the narrower types that
 // package parquet widens, so that files can share a column.
 func newConverted(namespace, name string, t *parquet.FieldType, declared *typed.Schema) *converted {
-	return (&converter{of: t, namespace: namespace}).build(validName(name), t.Field(), declared)
+	field, unpack := t.Unpacker()
+	return (&converter{of: t, unpack: unpack, namespace: namespace}).build(validName(name), field, declared)
 }
 
 func (b *converter) build(name string, f parquet.Field, declared *typed.Schema) *converted {
-	c := &converted{of: b.of, part: b.parts, nullable: !f.Required}
+	c := &converted{of: b.of, unpack: b.unpack, part: b.parts, nullable: !f.Required}
 	b.parts++
 	switch f.Type {
 	case parquet.Struct:
@@ -131,7 +137,7 @@ func (c *converted) node() *node {
 
 // append encodes the first cell of packed. An error is the reason to refuse the record.
 func (c *converted) append(dst, packed []byte) (out, rest []byte, err error) {
-	v, rest := c.of.Unpack(c.part, packed)
+	v, rest := c.unpack(c.part, packed)
 	switch {
 	case v.IsNil() && !c.nullable:
 		return nil, nil, errors.New("a value is required, but it is nil or absent")
@@ -161,7 +167,7 @@ func (c *converted) appendItems(dst, packed []byte, count int64) (out, rest []by
 		if c.typ.Type == "map" {
 			var key typed.Value
 			var room [64]byte
-			key, packed = c.of.Unpack(c.parts[0].part, packed)
+			key, packed = c.unpack(c.parts[0].part, packed)
 			dst = appendSized(dst, appendKey(room[:0], &key))
 		}
 		if dst, packed, err = c.parts[len(c.parts)-1].append(dst, packed); err != nil {
