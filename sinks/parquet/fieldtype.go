@@ -19,15 +19,16 @@ type FieldType struct {
 	// stated is true if the configuration gives the type, so that it is the same in every record.
 	stated bool
 	size   int
-	// parts lists the column and its parts, depth first.
-	parts []*column
+	// parts lists the column and its parts, depth first. The pointer keeps a FieldType comparable.
+	parts *[]*column
 }
 
 func newFieldType(c column, stated bool) *FieldType {
 	c.Name = "value"
 	t := &FieldType{schema: &Schema{columns: []column{c}}, stated: stated, size: c.countParts()}
 	t.schema.complete("field")
-	walk(t.schema.columns, "", func(c *column, _ string) { t.parts = append(t.parts, c) })
+	t.parts = new([]*column)
+	walk(t.schema.columns, "", func(c *column, _ string) { *t.parts = append(*t.parts, c) })
 	return t
 }
 

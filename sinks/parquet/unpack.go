@@ -18,7 +18,7 @@ func (t *FieldType) Unpacker() (_ Field, unpack func(part int, cell []byte) (v t
 }
 
 func (t *FieldType) unpack(part int, cell []byte) (v typed.Value, rest []byte) {
-	c := t.parts[part]
+	c := (*t.parts)[part]
 	switch {
 	case cell[0] == cellNull:
 		return v, cell[c.leafCount:]

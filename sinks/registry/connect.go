@@ -44,7 +44,7 @@ func (c *avroCodec) connectSchema(types dialect.Types) (*envelope.Schema, error)
 	if err := c.root.toConnect(s, 0, &left); err != nil {
 		return nil, err
 	}
-	return s, s.Prepare(types)
+	return s, envelope.PrepareFor(s, types)
 }
 
 // Connect's names for Avro's types and logical types, where they differ.
@@ -125,7 +125,7 @@ const maxScalarTypes = 3
 // as Avro demands.
 func (t *avroType) interpret(types dialect.Types) {
 	s, left := new(envelope.Schema), maxScalarTypes
-	if t.toConnect(s, 0, &left) != nil || s.Prepare(types) != nil || !s.IsScalar() {
+	if t.toConnect(s, 0, &left) != nil || envelope.PrepareFor(s, types) != nil || !s.IsScalar() {
 		return
 	}
 	t.meaning = s

@@ -84,7 +84,7 @@ func (w *jsonWalk) connectMeaning(parts []jsonPart) *envelope.Schema {
 		for _, n := range nodes {
 			s := &envelope.Schema{Type: cmp.Or(n.ConnectType, "string"), Name: n.Title, Parameters: n.ConnectParameters}
 			hasConnectType := n.ConnectType == "bytes" || (n.ConnectType != "" && w.types != dialect.AllTypes)
-			if (hasConnectType || envelope.IsLogicalType(n.Title, w.types)) && s.Prepare(w.types) == nil && s.IsScalar() {
+			if (hasConnectType || envelope.IsLogicalType(n.Title, w.types)) && envelope.PrepareFor(s, w.types) == nil && s.IsScalar() {
 				return s
 			}
 		}

@@ -130,9 +130,11 @@ var logicalTypes = map[string]meaning{
 // MaxDepth bounds the nesting of a schema. A value is read once for each level.
 const MaxDepth = 32
 
-// Prepare checks a schema, and makes it ready for a [Reader]. A logical type that the dialect does not
-// decode has its plain type.
-func (s *Schema) Prepare(types dialect.Types) error {
+// Prepare checks a schema, and makes it ready for a [Reader].
+func (s *Schema) Prepare() error { return PrepareFor(s, dialect.AllTypes) }
+
+// PrepareFor is [Schema.Prepare] for a dialect. A logical type that the dialect does not decode has its plain type.
+func PrepareFor(s *Schema, types dialect.Types) error {
 	if err := s.prepare(types, 0); err != nil {
 		return err
 	}
@@ -251,7 +253,7 @@ func (c *cache) parse(text []byte, types dialect.Types) (*Schema, error) {
 	if json.Unmarshal(text, s) != nil {
 		return nil, errors.New(`the "schema" field is not a valid Kafka Connect schema`)
 	}
-	if err := s.Prepare(types); err != nil {
+	if err := PrepareFor(s, types); err != nil {
 		return nil, err
 	}
 	if c.bytes+len(text) > maxCacheBytes {
