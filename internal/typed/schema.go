@@ -13,18 +13,20 @@ type Schema struct {
 	HoldsBytes bool
 
 	// around is the schema of which this one is a part, or nil.
-	around *Schema
-	parts  []*Schema
-	byName map[string]*Schema
+	around    *Schema
+	parts     []*Schema
+	byName    map[string]*Schema
+	hasFloats bool
 }
 
 // NewSchema prepares a shape and all its parts.
 func NewSchema(shape Shape) *Schema {
-	s := &Schema{Shape: shape, Column: shape.Kind}
+	s := &Schema{Shape: shape, Column: shape.Kind, hasFloats: shape.Kind == colkind.Float.Name()}
 	for _, inner := range shape.Parts {
 		part := NewSchema(inner)
 		part.around = s
 		s.parts = append(s.parts, part)
+		s.hasFloats = s.hasFloats || part.hasFloats
 		s.HoldsBytes = s.HoldsBytes || part.HoldsBytes || part.Kind == colkind.Bytes.Name()
 	}
 	switch shape.Kind {
@@ -56,6 +58,9 @@ func StructOf(members []*Schema) *Schema {
 	}
 	return s
 }
+
+// HasFloats reports whether a value is a float, or contains one at any depth.
+func HasFloats(s *Schema) bool { return s != nil && s.hasFloats }
 
 // StructAround returns the struct of which s is a member, or nil.
 func StructAround(s *Schema) *Schema {

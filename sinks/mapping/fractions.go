@@ -15,7 +15,7 @@ import (
 func (p *Program) keepFractions(fields []typed.Field) error {
 	for i := range fields {
 		f := &fields[i]
-		if f.Class != typed.JSON || !hasFloats(f.Schema) {
+		if f.Class != typed.JSON || !typed.HasFloats(f.Schema) {
 			keepFraction(f.Schema, &f.Value)
 			continue
 		}
@@ -29,12 +29,6 @@ func (p *Program) keepFractions(fields []typed.Field) error {
 }
 
 func isFloat(s *typed.Schema) bool { return s != nil && s.Kind == colkind.Float.Name() }
-
-func hasFloats(s *typed.Schema) bool { return s != nil && shapeHasFloats(s.Shape) }
-
-func shapeHasFloats(s typed.Shape) bool {
-	return s.Kind == colkind.Float.Name() || slices.ContainsFunc(s.Parts, shapeHasFloats)
-}
 
 // keepFraction adds a point to a whole number that is a float, by its class or by its schema. The
 // schema may be nil.
@@ -50,7 +44,7 @@ func keepFraction(s *typed.Schema, v *typed.Value) {
 }
 
 func (p *Program) appendWithFractions(dst []byte, s *typed.Schema, v *typed.Value) ([]byte, error) {
-	if v.Class != typed.JSON || !hasFloats(s) {
+	if v.Class != typed.JSON || !typed.HasFloats(s) {
 		keepFraction(s, v)
 		return envelope.AppendJSON(dst, v), nil
 	}
