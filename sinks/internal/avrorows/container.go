@@ -115,7 +115,8 @@ func (r *fileReader) long() (n int64) {
 
 // bytes returns memory that the next call uses again. It allocates only for bytes that the file really has.
 func (r *fileReader) bytes(size int64) []byte {
-	if r.buffer.Reset(); size < 0 || size > maxBlockBytes {
+	r.buffer.Reset()
+	if size < 0 || size > maxBlockBytes {
 		r.fail(errors.New("a length is out of range"))
 	}
 	if r.err == nil {

@@ -100,7 +100,8 @@ func TestAnUnknownPartOfAURLBecomesAVariable(t *testing.T) {
 			}
 			for assignment := range strings.FieldsSeq(c.variables) {
 				name, value, _ := strings.Cut(assignment, "=")
-				if t.Setenv(name, value); !strings.Contains(all, "Set the environment variable "+name+" ") {
+				t.Setenv(name, value)
+				if !strings.Contains(all, "Set the environment variable "+name+" ") {
 					t.Errorf("no note names %s in\n%s", name, all)
 				}
 			}
