@@ -29,8 +29,11 @@ type Shape struct {
 	// Parts are the members of a struct, the element of a list, or the key and the value of a map.
 	Parts []Shape
 
-	narrow string
+	narrow, countedTime string
 }
 
 // NarrowOf returns the schema's type of a scalar if its Kind does not have that size. Only Avro files use it.
 func NarrowOf(s *Shape) *string { return &s.narrow }
+
+// CountedTimeOf returns the kind of time that an integer represents, if the mapping leaves that time undecoded.
+func CountedTimeOf(s *Shape) *string { return &s.countedTime }

@@ -117,6 +117,17 @@ func TestLogicalTypesOfEachFormat(t *testing.T) {
 		"a title": {
 			inJSON(`"type":"integer","connect.type":"int32","title":"org.apache.kafka.connect.data.Date"`, "1"), byTypes{"date=1970-01-02", "", "int32=1"},
 		},
+		"nested titles": {
+			inJSON(`"type":"object","properties":{"days":{"type":"array","items":{"oneOf":[{"type":"null"},`+
+				`{"type":"integer","connect.type":"int32","title":"org.apache.kafka.connect.data.Date"}]}},`+
+				`"prices":{"type":"object","connect.type":"map","additionalProperties":{"type":"string","connect.type":"bytes",`+
+				`"title":"org.apache.kafka.connect.data.Decimal","connect.parameters":{"scale":"2"}}}}`, `{"days":[1,null],"prices":{"a":"ZA=="},"other":[2]}`),
+			byTypes{
+				`json={"days":[1,null],"prices":{"a":"ZA=="},"other":[2]}`,
+				`json={"days":["1970-01-02",null],"prices":{"a":1.00},"other":[2]}`,
+				`json={"days":[1,null],"prices":{"a":1.00},"other":[2]}`,
+			},
+		},
 	} {
 		t.Run(name, func(t *testing.T) { c.want.check(t, s, ofRegistry, c.value) })
 	}

@@ -23,6 +23,8 @@ const unstatedDigits = 64
 // avroType is a node of a schema. References are resolved, so it may be a part of a cycle.
 type avroType struct {
 	kind, logical string
+	// undecoded is a logical type that Kafka Connect knows, but that the dialect leaves a number.
+	undecoded string
 	// name is the full name of a named type, or else its kind.
 	name string
 	// shape is that of a record.
@@ -232,6 +234,8 @@ func (names avroNames) build(n *avro.SchemaNode, namespace string, types dialect
 	*t = avroType{kind: n.Type, name: full, size: n.Size, digits: n.Precision, places: n.Scale, names: n.Symbols, props: n.Props}
 	if n.OkLogicalType() && decodesLogical(types, n.LogicalType) { // Avro says that an invalid one is ignored
 		t.logical = n.LogicalType
+	} else if n.OkLogicalType() && decodesLogical(dialect.ConnectTypes, n.LogicalType) {
+		t.undecoded = n.LogicalType
 	}
 	if t.digits == unstatedDigits && types != dialect.AllTypes && t.places <= dialect.DecimalDigits(types, 0) {
 		t.digits = dialect.DecimalDigits(types, 0)

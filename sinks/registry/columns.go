@@ -37,6 +37,8 @@ type shape struct {
 	described atomic.Pointer[typed.Schema]
 	// meanings has the properties of a JSON Schema that Kafka Connect has encoded.
 	meanings map[string]*envelope.Schema
+	// decoders also has those that contain such a property. It is set together with described.
+	decoders atomic.Pointer[map[string]*envelope.Schema]
 }
 
 type field struct {

@@ -87,7 +87,7 @@ func (t *avroType) toConnect(s *envelope.Schema, depth int, left *int) error {
 		return fmt.Errorf(`the schema contains a %s, which Kafka Connect does not produce: use fields = "registry"`, t.logical)
 	}
 	name, _ := t.props["connect.name"].(string)
-	s.Type, s.Name = cmp.Or(connectTypes[t.kind], t.kind), cmp.Or(name, connectNames[t.logical], t.name)
+	s.Type, s.Name = cmp.Or(connectTypes[t.kind], t.kind), cmp.Or(name, connectNames[cmp.Or(t.logical, t.undecoded)], t.name)
 	s.IsNameImplied = name == "" && t.logical != ""
 	if parameters, ok := t.props["connect.parameters"].(map[string]any); ok {
 		s.Parameters = map[string]string{}

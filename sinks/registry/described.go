@@ -6,6 +6,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/sinks/internal/dialect"
 	"forebay/sinks/internal/envelope"
+	"forebay/sinks/registry/internal/jsonwalk"
 )
 
 // maxRecordParts bounds the nested parts of all fields of one record type together.
@@ -22,6 +23,7 @@ func (s *Schema) describe(record *shape) *typed.Schema {
 	}
 	top := record.level(s.describer())
 	whole, left := typed.Shape{Kind: typed.KindStruct}, maxRecordParts
+	decoders := map[string]*envelope.Schema{}
 	for _, p := range top.parts {
 		allowed := max(1, min(maxShapeParts, left))
 		room := allowed
@@ -29,11 +31,14 @@ func (s *Schema) describe(record *shape) *typed.Schema {
 		if room < 0 {
 			field.Kind, field.Parts = kindJSON, nil
 		}
-		if _, isOpen := s.codec.(*jsonCodec); !isOpen {
+		if _, isOpen := s.codec.(*jsonCodec); isOpen {
+			decoders[p.name] = p.decoder(&field)
+		} else {
 			markClosed(&field)
 		}
 		whole.Parts, left = append(whole.Parts, field), left-(allowed-room)
 	}
+	record.decoders.Store(&decoders) // a reader finds them once it has the description
 	record.described.CompareAndSwap(nil, typed.NewSchema(whole))
 	return record.described.Load()
 }
@@ -68,7 +73,7 @@ func (s *shape) jsonLevel() level {
 	for _, f := range s.fields {
 		p := part{open: f.open}
 		if meaning := s.meanings[f.name]; meaning != nil {
-			p = flatPart(meaning.Kind())
+			p.open = func() level { return levelOf(meaning) }
 		}
 		p.name = f.name
 		l.parts = append(l.parts, p)
@@ -76,11 +81,24 @@ func (s *shape) jsonLevel() level {
 	return l
 }
 
+// decoder returns the schema that decodes what Kafka Connect has encoded within a part of a JSON Schema, or nil.
+func (p part) decoder(described *typed.Shape) *envelope.Schema {
+	l := p.open()
+	if len(described.Parts) == 0 || len(described.Parts) != len(l.parts) {
+		return l.meaning
+	}
+	parts := make([]*envelope.Schema, len(described.Parts))
+	for i := range parts {
+		parts[i] = l.parts[i].decoder(&described.Parts[i])
+	}
+	return envelope.Around(described, parts)
+}
+
 // connectMeaning returns the logical type of a property that Kafka Connect's converter has described,
 // or nil. The converter writes times as bare numbers, and decimals and bytes as base64.
-func (w *jsonWalk) connectMeaning(parts []jsonPart) *envelope.Schema {
+func (w jsonWalk) connectMeaning(parts []jsonwalk.Part) *envelope.Schema {
 	for _, part := range parts {
-		nodes, _ := w.flatten(part, 0)
+		nodes, _ := w.Flatten(part)
 		for _, n := range nodes {
 			s := &envelope.Schema{Type: cmp.Or(n.ConnectType, "string"), Name: n.Title, Parameters: n.ConnectParameters}
 			hasConnectType := n.ConnectType == "bytes" || (n.ConnectType != "" && w.types != dialect.AllTypes)

@@ -94,7 +94,7 @@ func (r *FieldReader) readAvro(d *envelope.Decoded, s *Schema, root *avroType, p
 	} else {
 		err = w.read(t, &d.Plain, 0)
 		l := t.describe(describer{logical: true})
-		describeTime(d, typed.Shape{Kind: l.kind, Places: l.places})
+		describeTime(d, typed.Shape{Kind: l.kind, Places: l.places}, l.countedTime)
 	}
 	r.nested = w.out
 	if err == nil && w.data != "" { // a sign of the wrong schema
@@ -105,8 +105,9 @@ func (r *FieldReader) readAvro(d *envelope.Decoded, s *Schema, root *avroType, p
 
 // describeTime keeps the schema of a single value that is a time, because a text column spells a time
 // by its schema.
-func describeTime(d *envelope.Decoded, shape typed.Shape) {
-	if class := d.Plain.Class; class == typed.Time || class == typed.Local || class == typed.Clock {
+func describeTime(d *envelope.Decoded, shape typed.Shape, countedTime string) {
+	*typed.CountedTimeOf(&shape) = countedTime
+	if class := d.Plain.Class; countedTime != "" || class == typed.Time || class == typed.Local || class == typed.Clock {
 		d.PlainSchema = typed.NewSchema(shape)
 	}
 }
@@ -141,18 +142,19 @@ func (r *FieldReader) readJSON(d *envelope.Decoded, s *Schema, root *shape, payl
 	}
 	d.Type = root.fullName
 	described := s.describe(root)
+	decoders := *root.decoders.Load()
 	for i := range d.Fields[first:] {
 		f := &d.Fields[first+i]
 		if f.Schema = described.Member(i, f.Name); f.Schema == nil {
 			continue
 		}
 		f.Kind = f.Schema.Column
-		markBytes(f)
-		if meaning := root.meanings[string(f.Name)]; meaning != nil {
-			if err := r.logical.Decode(meaning, &f.Value); err != nil {
+		if decoder := decoders[string(f.Name)]; decoder != nil {
+			if err := r.logical.Decode(decoder, &f.Value); err != nil {
 				return inField(f.Schema.Name, err)
 			}
 		}
+		markBytes(f)
 	}
 	return nil
 }
@@ -173,11 +175,14 @@ func (r *FieldReader) readProtobuf(d *envelope.Decoded, s *Schema, c *protobufCo
 		var plain typed.Value
 		err = w.message(plan, data, &plain, 0)
 		d.Plain = plain
-		kind := sinks.KindMicros
-		if plan.known == knownConnectTime {
-			kind = plan.time.kind
+		switch {
+		case plan.known != knownConnectTime:
+			describeTime(d, typed.Shape{Kind: sinks.KindMicros}, "")
+		case plain.Class == typed.Int:
+			describeTime(d, typed.Shape{Kind: plan.time.numberKind}, plan.time.kind)
+		default:
+			describeTime(d, typed.Shape{Kind: plan.time.kind}, "")
 		}
-		describeTime(d, typed.Shape{Kind: kind})
 	}
 	r.nested = w.out
 	return err

@@ -2,8 +2,6 @@ package registry
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +10,8 @@ import (
 
 	"forebay/internal/typed"
 	"forebay/sinks/internal/dialect"
+	"forebay/sinks/internal/envelope"
+	"forebay/sinks/registry/internal/jsonwalk"
 	"forebay/sinks/registry/internal/lineage"
 )
 
@@ -26,6 +26,10 @@ type level struct {
 	places int
 	// narrow is [typed.NarrowOf].
 	narrow string
+	// countedTime is [typed.CountedTimeOf].
+	countedTime string
+	// meaning is the type that Kafka Connect gives a scalar, or nil.
+	meaning *envelope.Schema
 	// id identifies a type that may hold itself. It is "" for others.
 	id string
 	// parts of the kind "json" are what the value may hold.
@@ -49,6 +53,10 @@ type describer struct {
 }
 
 func flatPart(kind string) part { return part{open: func() level { return level{kind: kind} }} }
+
+func levelOf(meaning *envelope.Schema) level {
+	return level{kind: meaning.Kind(), countedTime: envelope.CountedTime(meaning), meaning: meaning}
+}
 
 // Shape describes a column of the kind "json" at every depth. What has no fixed shape keeps that
 // kind: a union, a type within itself, and a type that is too large.
@@ -74,7 +82,7 @@ func (p part) shape(around []string, room *int) typed.Shape {
 	if l.kind == kindJSON || (l.id != "" && slices.Contains(around, l.id)) || (l.kind == typed.KindStruct && !l.hasUsableNames()) {
 		return s
 	}
-	s.Kind, s.Places, *typed.NarrowOf(&s) = l.kind, l.places, l.narrow
+	s.Kind, s.Places, *typed.NarrowOf(&s), *typed.CountedTimeOf(&s) = l.kind, l.places, l.narrow, l.countedTime
 	for _, inner := range l.parts {
 		s.Parts = append(s.Parts, inner.shape(append(around, l.id), room))
 	}
@@ -114,7 +122,9 @@ func (t *avroType) level() level { return t.describe(describer{}) }
 func (t *avroType) describe(d describer) level {
 	t = t.describedType()
 	if d.logical && t.meaning != nil {
-		return level{kind: t.meaning.Kind(), places: secondPlaces[t.logical[strings.LastIndexByte(t.logical, '-')+1:]]}
+		l := levelOf(t.meaning)
+		l.places = secondPlaces[t.logical[strings.LastIndexByte(t.logical, '-')+1:]]
+		return l
 	}
 	l := level{kind: t.columnKind()}
 	for _, inner := range t.parts {
@@ -163,7 +173,11 @@ func (d describer) protobufPart(f protoreflect.FieldDescriptor) part {
 		if f.Kind() == protoreflect.FloatKind {
 			return level{kind: kindFloat, narrow: typed.NarrowFloat}
 		}
-		return level{kind: singleKind(f, d.dialect.Types)}
+		l := level{kind: singleKind(f, d.dialect.Types)}
+		if m := f.Message(); m != nil && d.dialect.Types == dialect.ConnectNumbers && connectTimes[m.FullName()] != nil {
+			l.countedTime = connectTimes[m.FullName()].kind
+		}
+		return l
 	}
 	name := string(f.Name())
 	return part{name: name, aliases: d.renames[lineage.Member{Type: string(f.ContainingMessage().FullName()), Field: name}], open: func() level {
@@ -178,26 +192,28 @@ func (d describer) protobufPart(f protoreflect.FieldDescriptor) part {
 }
 
 // opener returns the type of a property. Each call walks anew, so that it has the same result.
-func (w *jsonWalk) opener(schemas []jsonPart) func() level {
-	documents, types := w.documents, w.types
-	return func() level {
-		own := &jsonWalk{documents: documents, types: types, members: map[*byte]map[string]json.RawMessage{}}
-		return own.level(schemas)
-	}
+func (w jsonWalk) opener(schemas []jsonwalk.Part) func() level {
+	w = w.fresh() // so that the result does not keep what this walk has parsed
+	return func() level { return w.fresh().level(schemas) }
 }
 
-func (w *jsonWalk) part(name string, schemas []jsonPart) part {
+func (w jsonWalk) part(name string, schemas []jsonwalk.Part) part {
 	return part{name: name, open: func() level { return w.level(schemas) }}
 }
 
 // level describes a value for which all the schemas hold.
-func (w *jsonWalk) level(schemas []jsonPart) level {
+func (w jsonWalk) level(schemas []jsonwalk.Part) level {
+	if w.types != dialect.AllTypes { // the default has always left nested values encoded
+		if meaning := w.connectMeaning(schemas); meaning != nil {
+			return levelOf(meaning)
+		}
+	}
 	if kind, _ := w.columnKind(schemas); kind != kindJSON {
 		return level{kind: kind}
 	}
 	var all jsonContainer
 	for _, schema := range schemas {
-		nodes, err := w.flatten(schema, 0)
+		nodes, err := w.Flatten(schema)
 		all.loose = all.loose || err != nil
 		for _, n := range nodes {
 			all.add(n)
@@ -223,20 +239,18 @@ func (w *jsonWalk) level(schemas []jsonPart) level {
 type jsonContainer struct {
 	id      string
 	names   []string
-	members map[string][]jsonPart
+	members map[string][]jsonwalk.Part
 	// items are the schemas of the elements, and others those of members that have no name here.
-	items, others []jsonPart
+	items, others []jsonwalk.Part
 	// loose is true if a schema expressly allows more than one shape.
 	loose bool
 }
 
-func (c *jsonContainer) add(n *jsonNode) {
-	if n.Ref != "" {
-		c.id = cmp.Or(c.id, fmt.Sprintf("%p %s", n.document, n.Ref))
-	}
-	for name, member := range n.properties {
+func (c *jsonContainer) add(n *jsonwalk.Node) {
+	c.id = cmp.Or(c.id, n.RefID())
+	for name, member := range n.EachProperty {
 		if c.members == nil {
-			c.members = map[string][]jsonPart{}
+			c.members = map[string][]jsonwalk.Part{}
 		}
 		if c.members[name] == nil {
 			c.names = append(c.names, name)
@@ -244,11 +258,11 @@ func (c *jsonContainer) add(n *jsonNode) {
 		c.members[name] = append(c.members[name], member)
 	}
 	if len(n.Items) > 0 && n.Items[0] == '{' {
-		c.items = append(c.items, jsonPart{n.document, n.Items})
+		c.items = append(c.items, n.Within(n.Items))
 	}
 	if n.AdditionalProperties != nil && string(n.AdditionalProperties) != "false" {
-		c.others = append(c.others, jsonPart{n.document, n.AdditionalProperties})
+		c.others = append(c.others, n.Within(n.AdditionalProperties))
 	}
-	chooses := len(n.OneOf)+len(n.AnyOf) > 0 && n.settleChoices() == nil
-	c.loose = c.loose || chooses || len(n.kinds()) > 1 || n.PatternProperties != nil || n.PrefixItems != nil
+	chooses := n.HasChoices()
+	c.loose = c.loose || chooses || len(kindsOf(n)) > 1 || n.PatternProperties != nil || n.PrefixItems != nil
 }

@@ -3,9 +3,34 @@ package envelope
 import (
 	"encoding/base64"
 	"math"
+	"slices"
 
 	"forebay/internal/typed"
 )
+
+// undescribed is the schema of a value that stays as it is.
+var undescribed Schema
+
+// Around returns the schema of a list, map or struct in a document that may have more members than its shape.
+// parts has a prepared schema or nil for each part of the shape. The result is nil if no part needs decoding.
+func Around(shape *typed.Shape, parts []*Schema) *Schema {
+	if !slices.ContainsFunc(parts, func(part *Schema) bool { return part != nil && part.rewritten }) {
+		return nil
+	}
+	s := &Schema{meaning: meaning{form: asNested}, rewritten: true}
+	switch shape.Kind {
+	case typed.KindList:
+		s.Type, s.Items = "array", parts[0]
+	case typed.KindMap:
+		s.Type, s.Keys, s.Values = "map", &undescribed, parts[1]
+	default:
+		s.Type, s.isOpen, s.byName = "struct", true, map[string]*Schema{}
+		for i, part := range parts {
+			s.byName[shape.Parts[i].Name] = part
+		}
+	}
+	return s
+}
 
 // write appends a value to d.doc, with each logical type in its readable form.
 func (d *decoder) write(s *Schema, v typed.Value) error {
@@ -63,9 +88,12 @@ func (d *decoder) writeObject(s *Schema, doc []byte) (err error) {
 	for i, f := range d.members[start:] {
 		member := s.Values
 		if s.Type == "struct" {
-			if member = s.member(i, f.Name); member == nil {
-				return inField(string(f.Name), errNotInSchema)
-			}
+			member = s.member(i, f.Name)
+		}
+		if member == nil && s.isOpen {
+			member = &undescribed
+		} else if member == nil {
+			return inField(string(f.Name), errNotInSchema)
 		}
 		d.doc = AppendName(d.doc, f.Name)
 		if err := d.write(member, f.Value); err != nil {

@@ -134,7 +134,7 @@ func (r *Reader) readKey(e *Event, key []byte) error {
 func (r *Reader) openKey(e *Event, key []byte) error {
 	switch p, err := r.open(&r.key, key, true); {
 	case errors.Is(err, errNoStruct) && (e.Op == sinks.OpDelete || r.KeyOverrides):
-		return r.readPlainKey(&e.PlainKey, p, key)
+		return r.readPlainKey(e, p, key)
 	case err != nil && p.avro && !errors.Is(err, errNoStruct):
 		return err
 	case err != nil || p.null:
@@ -147,9 +147,13 @@ func (r *Reader) openKey(e *Event, key []byte) error {
 	}
 }
 
-func (r *Reader) readPlainKey(v *typed.Value, p payload, key []byte) error {
+func (r *Reader) readPlainKey(e *Event, p payload, key []byte) error {
+	v := &e.PlainKey
 	*v = p.plain
 	if p.schema != nil {
+		if CountedTime(p.schema) != "" {
+			e.PlainKeySchema = p.schema.described
+		}
 		return r.value(p.schema, v)
 	}
 	if !p.wrapped && bytes.IndexByte(key, 0) < 0 {

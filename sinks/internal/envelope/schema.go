@@ -39,6 +39,8 @@ type Schema struct {
 	// does.
 	rewritten bool
 	byName    map[string]*Schema
+	// isOpen is true for a struct whose other members stay as they are.
+	isOpen bool
 	// holdsBytes is true if there are bytes at any depth below.
 	holdsBytes bool
 	// described is the schema in the form that is common to all formats.

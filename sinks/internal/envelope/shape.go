@@ -1,6 +1,8 @@
 package envelope
 
 import (
+	"strings"
+
 	"forebay/internal/typed"
 	"forebay/internal/typed/colkind"
 )
@@ -10,7 +12,7 @@ func (s *Schema) shape() typed.Shape {
 	shape := typed.Shape{Name: s.Field, Kind: s.kind}
 	switch {
 	case s.form != asNested:
-		*typed.NarrowOf(&shape) = s.narrowKind()
+		*typed.NarrowOf(&shape), *typed.CountedTimeOf(&shape) = s.narrowKind(), CountedTime(s)
 	case s.Type == "array":
 		shape.Kind, shape.Parts = typed.KindList, []typed.Shape{s.Items.shape()}
 	case s.Type == "map" && s.Keys.Type == "string": // any other map is a list of pairs
@@ -22,6 +24,14 @@ func (s *Schema) shape() typed.Shape {
 		}
 	}
 	return shape
+}
+
+// CountedTime returns [typed.CountedTimeOf] for a prepared schema.
+func CountedTime(s *Schema) string {
+	if s.form == asIs && strings.HasPrefix(s.Name, ConnectData) {
+		return logicalTypes[s.Name].kind
+	}
+	return ""
 }
 
 // connectDigits is the precision that Kafka Connect's Avro converter gives a decimal that has none.
