@@ -66,7 +66,8 @@ type Mapping struct {
 	// Kafka Connect. If it is omitted, values are plain, and the mapping warns of branches that look alike.
 	Unions string `toml:"unions,omitempty" since:"0.7"`
 	// LogicalTypes is "all", which is the default, or "connect" to decode only Kafka Connect's Timestamp,
-	// Date, Time and Decimal, or "numbers" to decode only Decimal.
+	// Date, Time and Decimal. "debezium" also decodes Debezium's types, and "numbers" only Decimal.
+	// "millis" is like "numbers", but stores a date as milliseconds instead of days.
 	LogicalTypes string `toml:"logicalTypes,omitempty" since:"0.7"`
 	// MatchFields is "history", which is the default and follows renamed fields through the versions of
 	// a schema, or "name" to identify a field only by its name.

@@ -49,6 +49,7 @@ func compileWith(config Config, schemas *schemaset.Set) (*Program, error) {
 	p.run.schemas = schemas
 	p.run.naming = wantsNames(&config)
 	p.run.notices = p.notices
+	p.run.event = &p.event
 
 	c := compiler{program: p}
 	c.declare()
@@ -172,7 +173,7 @@ func (c *compiler) compile(source string, perItem bool, opts ...expr.Option) (*v
 // functionsInScope returns the functions that an expression may call. A mapping for an earlier
 // version may declare a variable with the name of a newer function, which is then hidden.
 func (c *compiler) functionsInScope(declared map[string]bool) []function {
-	newer := []string{"scaled", "csv", "connectDecimal", "substring", "parseNumber", "sha256", "replaceRegex"}
+	newer := []string{"scaled", "csv", "connectDecimal", "substring", "parseNumber", "sha256", "replaceRegex", fieldTypeName, "refuse"}
 	return slices.DeleteFunc(c.program.run.functions(), func(f function) bool {
 		return declared[f.name] && (slices.Contains(newer, f.name) || schemaset.IsFunction(f.name))
 	})

@@ -28,6 +28,8 @@ import (
 type evaluation struct {
 	recordState
 
+	// event is the program's current one.
+	event *event
 	rules typed.Rules
 	// passNils is true if the functions that convert a value return nil for nil.
 	passNils bool

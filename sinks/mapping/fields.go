@@ -9,6 +9,7 @@ import (
 	"forebay/internal/typed"
 	"forebay/internal/typed/jsonscan"
 	"forebay/sinks"
+	"forebay/sinks/internal/dialect"
 	"forebay/sinks/internal/provenance"
 	"forebay/sinks/internal/rest"
 	"forebay/sinks/mapping/internal/reason"
@@ -41,6 +42,9 @@ func (f *filler) take(row *sinks.Row, rows *sinks.Rows) (err error) {
 		if fields, err = p.transformFields(fields, rows); err != nil {
 			return err
 		}
+	}
+	if p.config.LogicalTypes == dialect.Millis {
+		fields = f.withDatesAsMillis(fields)
 	}
 	if described := provenance.Of(p); described != nil {
 		fields = p.describe(described, objectOf(original), fields)
@@ -174,7 +178,8 @@ type filler struct {
 	computed map[string]bool
 	// origins lists the columns that record where a row came from.
 	origins []int
-	fields  []typed.Field
+	// fields and dated are buffers.
+	fields, dated []typed.Field
 	// rest is the index of the rest column, or -1.
 	rest    int
 	objects rest.Builder

@@ -57,6 +57,8 @@ func (r *evaluation) functions() []function {
 		fn("values", mapValues, new(func(any) []any)),
 		fn("parseTime", r.parseTime, new(func(any) int), new(func(any, string) int)),
 		fn("formatTime", r.formatTime, new(func(int) string), new(func(int, string) string)),
+		fn(fieldTypeName, r.fieldType, new(func(string, ...string) any)),
+		fn("refuse", r.refuse, new(func(string) any)),
 		fn(guard.StepName, func(...any) (any, error) { return true, r.step() }, new(func() bool)),
 		fn(guard.FloatsName, func(a ...any) (any, error) { return r.floats(a[0], 0) }, new(func(any) any)),
 		fn(guard.ReadName, r.read, new(func(any) any)),

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"forebay/internal/typed"
+	"forebay/sinks/internal/dialect"
 	"forebay/sinks/internal/provenance"
 	"forebay/sinks/internal/transform"
 	"forebay/sinks/registry"
@@ -96,6 +97,11 @@ func (p *Program) layoutOf(object *typed.Schema) []provenance.Field {
 	for _, c := range p.conversions {
 		if i := slices.IndexFunc(layout, func(f provenance.Field) bool { return f.Schema.Name == c.name }); i >= 0 {
 			layout[i] = provenance.Field{Schema: c.schema, Path: layout[i].Path, Change: provenance.Rewritten}
+		}
+	}
+	for i, f := range layout {
+		if p.config.LogicalTypes == dialect.Millis && f.Change == provenance.Untouched && countsDays(f.Schema) {
+			layout[i] = provenance.Field{Schema: asMillis(f.Schema), Path: f.Path, Change: provenance.Rewritten}
 		}
 	}
 	if d.layouts == nil || len(d.layouts) == maxLayouts {

@@ -60,7 +60,7 @@ func (u *unwrapper) analyzeExpressions() variables {
 	}
 	analyze(p.when, syntax.Parse(p.config.When))
 	used := v.all.Identifiers
-	v.early = !slices.ContainsFunc([]string{"row", "op", "source", "recordType"}, func(name string) bool {
+	v.early = !slices.ContainsFunc([]string{"row", "op", "source", "recordType", fieldTypeName}, func(name string) bool {
 		return used[name]
 	})
 	analyze(p.each, syntax.Parse(p.config.Each))

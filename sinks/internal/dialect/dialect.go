@@ -31,6 +31,10 @@ const (
 	ConnectNumbers Types = "numbers"
 )
 
+// Millis is the value of logicalTypes that decodes like [ConnectNumbers]. The mapping then stores a row's dates
+// as milliseconds.
+const Millis = "millis"
+
 // DecimalDigits returns the precision of a decimal for which a schema states some digits, or 0 if it states
 // none. Sink connectors still store a decimal if there are none, so it gets the most digits that Parquet
 // and Iceberg allow.
@@ -64,7 +68,11 @@ const (
 // Of returns the dialect of a mapping.
 func Of(m *sinks.Mapping) Dialect {
 	d := Dialect{ByName: m.MatchFields == byName}
-	if m.LogicalTypes != allTypes {
+	switch m.LogicalTypes {
+	case allTypes:
+	case Millis:
+		d.Types = ConnectNumbers
+	default:
 		d.Types = Types(m.LogicalTypes)
 	}
 	if m.Unions != plainUnions {
@@ -75,7 +83,7 @@ func Of(m *sinks.Mapping) Dialect {
 
 // Check reports the invalid settings of a mapping's dialect.
 func Check(m *sinks.Mapping, report setting.Report) {
-	setting.OneOf(report, "logicalTypes", cmp.Or(m.LogicalTypes, allTypes), allTypes, string(DebeziumTypes), string(ConnectTypes), string(ConnectNumbers))
+	setting.OneOf(report, "logicalTypes", cmp.Or(m.LogicalTypes, allTypes), allTypes, string(DebeziumTypes), string(ConnectTypes), string(ConnectNumbers), Millis)
 	setting.OneOf(report, "unions", cmp.Or(m.Unions, plainUnions), string(TaggedUnions), plainUnions, string(ConnectUnions))
 	setting.OneOf(report, "matchFields", cmp.Or(m.MatchFields, byHistory), byHistory, byName)
 	if m.HasFields() {
