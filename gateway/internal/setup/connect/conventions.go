@@ -16,16 +16,19 @@ const (
 	connectTypes  logicalTypes = "connect"
 	debeziumTypes logicalTypes = "debezium"
 	timesAsNumber logicalTypes = "numbers"
+	timesAsMillis logicalTypes = "millis"
 )
+
+func (t logicalTypes) storesNumbers() bool { return t == timesAsNumber || t == timesAsMillis }
 
 func always(types logicalTypes) func(settings) logicalTypes {
 	return func(settings) logicalTypes { return types }
 }
 
-// typesOfJDBC follows SQLite's driver, which stores each time as a number.
+// typesOfJDBC follows SQLite's driver, which stores each time as milliseconds.
 func typesOfJDBC(s settings) logicalTypes {
 	if address, _ := s.resolve("connection.url"); strings.HasPrefix(address, "jdbc:sqlite:") {
-		return timesAsNumber
+		return timesAsMillis
 	}
 	return connectTypes
 }
@@ -40,8 +43,8 @@ func (f *family) typesFor(s settings) logicalTypes {
 	return connectTypes
 }
 
-// conventions returns the keys that make the whole sink treat values as the connector did. None of
-// them depends on the sample, so they also apply to fields that appear later.
+// conventions returns the keys that make the whole sink treat values as the connector did, so that they
+// also apply to fields that appear later.
 func (p *pipeline) conventions(m *sinks.Mapping, to target) (keys entries) {
 	set := func(isNeeded bool, key, value, reason string) {
 		if isNeeded {

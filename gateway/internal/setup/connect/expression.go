@@ -38,6 +38,15 @@ func access(object string, path []string) string {
 	return object
 }
 
+// fieldType returns the expression for the type of a field of the row.
+func fieldType(path []string) string {
+	names := make([]string, len(path))
+	for i, name := range path {
+		names[i] = quote(name)
+	}
+	return "fieldType(" + strings.Join(names, ", ") + ")"
+}
+
 // value is an expression with what is known about its result.
 type value struct {
 	expression string
@@ -48,6 +57,8 @@ type value struct {
 	// origin is the field that the expression reads, or "". failsOnNil is true unless a nil origin gives nil.
 	origin     string
 	failsOnNil bool
+	// typeInSchema is the expression for the type of an unchanged field that no sampled record has, or "".
+	typeInSchema string
 }
 
 func (v value) String() string {
@@ -57,9 +68,9 @@ func (v value) String() string {
 	return v.expression
 }
 
-// call applies a function that passes nil on. In the template, X stands for the value.
+// call applies a function that passes nil on. In the template, X stands for the value, and TYPE for its typeInSchema.
 func (v value) call(template string, result kind, literals ...string) value {
-	replacements := []string{"X", v.expression}
+	replacements := []string{"X", v.expression, "TYPE", v.typeInSchema}
 	for _, literal := range literals {
 		replacements = append(replacements, "LITERAL", quote(literal))
 	}

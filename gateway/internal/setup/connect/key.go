@@ -114,7 +114,12 @@ func (p *pipeline) keyValue(path ...string) value {
 	}
 	path = slices.Concat(p.keys.extracted, p.keys.originalPath(path))
 	v := value{expression: access(p.key.decoded(), path)}
-	if s := p.sample.key.at(path); s != nil && !s.kind.isTime() && s.kind != decimalKind {
+	s := p.sample.key.at(path)
+	mayBeDate := p.key.usesRegistry() || (s == nil && p.key.hasSchema()) // the sample of a registry's key has no schema
+	if p.types == timesAsMillis && mayBeDate {
+		p.refuse("key.converter", "the import cannot determine whether the key is a date, which the connector stored in SQLite as milliseconds")
+	}
+	if s != nil && !s.kind.isTime() && s.kind != decimalKind {
 		v.kind, v.isNarrow = s.kind, s.isNarrow
 	} else if s != nil {
 		p.refuse("key.converter", "the import cannot read a key that is a time or a decimal in this mode")

@@ -104,7 +104,12 @@ func (p *pipeline) decode(m *sinks.Mapping, to target) {
 // stored returns a field's value in the form in which the connector stores it.
 func (p *pipeline) stored(f *field) (_ value, needsColumn bool) {
 	v := f.value
-	if p.types == timesAsNumber {
+	switch {
+	case p.types == timesAsMillis && v.kind == dateKind:
+		v = v.millis()
+	case p.types == timesAsMillis && v.typeInSchema != "":
+		v = v.compute(`(TYPE == "date" ? X * 86400000 : X)`, unknownKind)
+	case p.types.storesNumbers():
 		v = v.plain()
 	}
 	return v, f.isMoved() || (f.isComputed && f.mask == nil)

@@ -70,8 +70,11 @@ func (p *pipeline) originalValue(path []string, s *shape) (v value) {
 		v.expression = access(p.value.decoded(), slices.Concat(p.rootPath(), path))
 	default:
 		v.expression = access("row", slices.Concat(p.extracted, path))
+		if v.kind == unknownKind && p.value.hasSchema() {
+			v.typeInSchema = fieldType(slices.Concat(p.extracted, path))
+		}
 	}
-	if p.types == timesAsNumber && v.kind.isTime() {
+	if p.types.storesNumbers() && v.kind.isTime() {
 		v.isDays, v.isMillis = v.kind == dateKind, v.kind != dateKind
 	}
 	v.origin = v.expression

@@ -101,6 +101,11 @@ func (r *row) findAtAnyDepth(s settings, key, name string) *field {
 	}
 	f := r.addOriginal(name, paths[0])
 	f.otherPaths = paths[1:]
+	for _, path := range f.otherPaths {
+		if other := r.valueAt(path, nil).typeInSchema; other != "" {
+			f.value.typeInSchema = "(" + f.value.typeInSchema + " ?? " + other + ")"
+		}
+	}
 	return f
 }
 

@@ -32,9 +32,6 @@ func (p *pipeline) jdbc() []sink {
 		keyMode: s.choice("pk.mode", "none", "kafka", "record_key", "record_value"), keyFieldsKey: "pk.fields", namesKafkaKey: true,
 		deletes: s.flag("delete.enabled", false), creates: s.flag("auto.create", false), evolves: s.flag("auto.evolve", false),
 	}
-	if t.kind == "sqlite" {
-		p.storeDatesAsMillis()
-	}
 	if zone := s.text("db.timezone"); zone != "" && zone != "UTC" {
 		t.to.timeZone = zone
 		hasDates := slices.ContainsFunc(p.row.fields, func(f *field) bool { return f.value.kind == dateKind || f.value.kind == clockKind })
@@ -55,18 +52,6 @@ func (p *pipeline) jdbc() []sink {
 		p.skipsDeletes = true
 	}
 	return p.tableSink(t)
-}
-
-// storeDatesAsMillis follows SQLite's driver. A mapping has no rule for that, so each date needs a column.
-func (p *pipeline) storeDatesAsMillis() {
-	for _, f := range p.row.fields {
-		if f.value.kind == dateKind {
-			f.convertTo(f.value.millis())
-		}
-	}
-	if p.value.hasSchema() {
-		p.notef("The connector stored a Date in SQLite as milliseconds. Forebay does that for the sampled fields, but stores any other Date as days.")
-	}
 }
 
 func (p *pipeline) jdbcTableName(foldsCase bool) string {

@@ -40,6 +40,8 @@ func (p *pipeline) cast(s settings) {
 	}
 }
 
+const unsampledCast = "this Cast depends on the field's type: import the connector again"
+
 func castValue(v value, target string) (_ value, isSupported bool) {
 	if v.kind == bytesKind || v.kind == structKind || v.kind == collectionKind {
 		return v, false
@@ -56,6 +58,9 @@ func castValue(v value, target string) (_ value, isSupported bool) {
 	case "string":
 		if v.kind == dateKind {
 			return v.millis().call(dateOfMillis, textKind), true
+		}
+		if v.typeInSchema != "" {
+			return v.compute(`(TYPE in ["string", "int", "float", "decimal", "bool"] ? string(X) : refuse(LITERAL))`, textKind, unsampledCast), true
 		}
 		return v.call("string(X)", textKind), !v.kind.isTime()
 	case "boolean":
@@ -131,9 +136,9 @@ func (p *pipeline) millisOfAnyType(s settings, v value, ofNumber string, mayHave
 	if mayHaveFormat && s.text("format") != "" {
 		ofText, layout, p.parsesTime = "parseTime(X, LITERAL)", goLayout(s), true
 	}
-	if p.types == timesAsNumber && p.value.hasSchema() {
-		// A small number may be the days of a date. parseTime refuses it.
-		ofNumber = "(X != 0 && abs(X) < 100000 ? parseTime(string(X)) : " + ofNumber + ")"
+	if v.typeInSchema != "" && p.types.storesNumbers() {
+		// Neither the format nor the precision applies to a field that already is a time.
+		ofNumber = `(TYPE == "date" ? X * 86400000 : TYPE in ["timestamp", "time"] ? X : ` + ofNumber + ")"
 	}
 	return v.compute(`(type(X) == "string" ? `+ofText+" : "+ofNumber+")", integerKind, layout)
 }

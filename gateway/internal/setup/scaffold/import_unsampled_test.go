@@ -23,6 +23,12 @@ func TestAnImportAlsoFitsTheRecordsThatItCouldNotSample(t *testing.T) {
 		byKey     = jdbc + jsonKeys + "pk.mode=record_key\n"
 		structKey = `{"schema":{"type":"struct","fields":[{"field":"id","type":"int32"},{"field":"site","type":"string"}]},"payload":{"id":7,"site":"s"}}`
 		plainKey  = `{"schema":{"type":"int32"},"payload":7}`
+		sqlite    = jdbc + "connection.url=jdbc:sqlite:/var/lib/shop.db\n"
+		refused   = "this Cast depends on the field's type"
+		assorted  = `{"schema":{"type":"struct","fields":[{"field":"raw","type":"bytes"},` +
+			`{"field":"price","type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"2"}},` +
+			`{"field":"home","type":"struct","fields":[{"field":"since","type":"int32","name":"org.apache.kafka.connect.data.Date"}]}]},` +
+			`"payload":{"raw":"YQ==","price":"BM4=","home":{"since":2}}}`
 	)
 	avro := "value.converter=io.confluent.connect.avro.AvroConverter\nvalue.converter.schema.registry.url=" + server.URL + "\n"
 	inAvro := string(registrytest.Avro(t, registry.Add("r", registrytest.Schema{Text: avroSchema}), map[string]any{"at": int64(5), "price": 20.0, "choice": "a"}, avroSchema))
@@ -46,6 +52,20 @@ func TestAnImportAlsoFitsTheRecordsThatItCouldNotSample(t *testing.T) {
 		"a cast of such a field":  {connector: jdbc + transformed(flat, "Cast$Value spec=home_zip_code:int32,none:int32"), value: withSchema, want: `"home_zip_code":150`, lacks: "none"},
 		"a time that is a number": {connector: jdbc + transformed("TimestampConverter$Value field=id target.type=string format=ss unix.precision=seconds"), value: withSchema, want: `"id":"01"`},
 		"a time that is typed":    {connector: jdbc + transformed("TimestampConverter$Value field=day target.type=string format=yyyy"), value: dated, want: `"day":"1994"`},
+		"a date that is a number": {connector: search + transformed("TimestampConverter$Value field=day target.type=string format=yyyy"), key: "k", value: dated, want: `"day":"1994"`},
+		"seconds of a timestamp":  {connector: search + transformed("TimestampConverter$Value field=at target.type=unix unix.precision=seconds"), key: "k", value: withSchema, want: `"at":1772359200,`},
+		"a number as text":        {connector: jdbc + transformed("Cast$Value spec=id:string,born:string"), value: withSchema, want: `"born":"9000"`},
+		"a decimal as text":       {connector: jdbc + transformed("Cast$Value spec=price:string"), value: assorted, want: `"price":"12.30"`},
+		"a date as text":          {connector: sqlite + transformed("Cast$Value spec=day:string"), value: dated, want: refused},
+		"a timestamp as text":     {connector: jdbc + transformed("Cast$Value spec=at:string"), value: withSchema, want: refused},
+		"Debezium's date as text": {connector: debeziumJDBC + transformed("Cast$Value spec=born:string"), value: withSchema, want: refused},
+		"bytes as text":           {connector: jdbc + transformed("Cast$Value spec=raw:string"), value: assorted, want: refused},
+		"a nested date as text":   {connector: search + transformed(flat, "Cast$Value spec=home_since:string"), key: "k", value: assorted, want: refused},
+		"a date in SQLite":        {connector: sqlite, value: dated, want: `"day":777600000000`},
+		"a nested date in SQLite": {connector: sqlite + transformed(flat), value: assorted, want: `"home_since":172800000`},
+		"a moved date in SQLite":  {connector: sqlite + transformed("Flatten$Value", "ReplaceField$Value renames=home.since:since"), value: assorted, want: `"since":172800000`},
+		"a cast date in SQLite":   {connector: sqlite + transformed("Cast$Value spec=day:int64"), value: dated, want: `"day":9000`},
+		"a new date in SQLite":    {connector: sqlite + transformed("TimestampConverter$Value field=at target.type=Date"), value: withSchema, want: `"at":1772323200000`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := importerOf(t, map[string][]record.Record{"empty": nil})
