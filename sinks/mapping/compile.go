@@ -175,7 +175,8 @@ func (c *compiler) compile(source string, perItem bool, opts ...expr.Option) (*v
 func (c *compiler) functionsInScope(declared map[string]bool) []function {
 	newer := []string{"scaled", "csv", "connectDecimal", "substring", "parseNumber", "sha256", "replaceRegex", fieldTypeName, "refuse"}
 	return slices.DeleteFunc(c.program.run.functions(), func(f function) bool {
-		return declared[f.name] && (slices.Contains(newer, f.name) || schemaset.IsFunction(f.name))
+		lacksRow := f.name == fieldTypeName && !c.program.config.HasEvents()
+		return lacksRow || (declared[f.name] && (slices.Contains(newer, f.name) || schemaset.IsFunction(f.name)))
 	})
 }
 

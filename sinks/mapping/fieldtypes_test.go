@@ -1,6 +1,7 @@
 package mapping_test
 
 import (
+	"strings"
 	"testing"
 
 	"forebay/internal/record"
@@ -70,5 +71,12 @@ func TestFieldTypeFollowsAPathThroughTheSchema(t *testing.T) {
 	} {
 		p := s.program(mapping.Config{Unwrap: "connect", When: `fieldType("n") != nil`, Include: []string{"none"}, Columns: []sinks.Column{{Name: "c", Value: expression}}})
 		expectText(t, rowsText(t, p, record.Record{Value: value}, onlyColumns), want)
+	}
+}
+
+func TestFieldTypeNeedsARow(t *testing.T) {
+	_, err := mapping.Compile(mapping.Config{Fields: "json", When: `fieldType("n") != nil`})
+	if err == nil || !strings.Contains(err.Error(), "fieldType") {
+		t.Errorf("got %v, want an error that names the function", err)
 	}
 }
