@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"cmp"
 	"errors"
 
 	"forebay/internal/typed"
@@ -17,7 +18,8 @@ var typeNames = map[colkind.Kind]string{
 	colkind.Decimal: "decimal", colkind.SizedDecimal: "decimal", colkind.String: "string", colkind.UUID: "string",
 	colkind.Bytes: "bytes", colkind.JSON: "json", colkind.Array: "json",
 	colkind.Date: "date", colkind.Clock: "time", colkind.Interval: "interval",
-	colkind.Local: "datetime", colkind.Millis: "timestamp", colkind.Micros: "timestamp",
+	colkind.Local: "datetime", colkind.Millis: "timestamp", colkind.Micros: "timestamp", colkind.RecordTime: "timestamp",
+	colkind.Any: "json", colkind.Unknown: "json",
 }
 
 // fieldType returns the type that the record's schema gives the field of "row" at a path, or nil.
@@ -37,10 +39,7 @@ func (r *evaluation) fieldType(path ...any) (any, error) {
 	if schema == nil {
 		return nil, nil
 	}
-	if kind := *typed.CountedTimeOf(&schema.Shape); kind != "" {
-		return typeNames[colkind.Of(kind)], nil
-	}
-	return typeNames[colkind.Of(schema.Column)], nil
+	return typeNames[colkind.Of(cmp.Or(*typed.CountedTimeOf(&schema.Shape), schema.Column))], nil
 }
 
 func (r *evaluation) refuse(args ...any) (any, error) {
