@@ -47,6 +47,11 @@ func fieldType(path []string) string {
 	return "fieldType(" + strings.Join(names, ", ") + ")"
 }
 
+// refusalOf returns the expression that refuses a record whose field does not have the type that the import has assumed.
+func refusalOf(transform string) string {
+	return "refuse(" + quote(transform+" depends on the field's type: import the connector again") + ")"
+}
+
 // value is an expression with what is known about its result.
 type value struct {
 	expression string

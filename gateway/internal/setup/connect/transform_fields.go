@@ -52,6 +52,9 @@ func (p *pipeline) maskField(s settings) {
 		_, notNumber := strconv.ParseFloat(masked, 64)
 		switch {
 		case was.kind == textKind || was.kind == unknownKind:
+			if was.kind == unknownKind && !f.isComputed {
+				p.requireText(was)
+			}
 			f.value = was.compute("LITERAL", textKind, replacement)
 			if !f.isComputed || f.mask != nil {
 				f.mask = &replacement
@@ -64,6 +67,16 @@ func (p *pipeline) maskField(s settings) {
 		}
 		f.isComputed, f.isConverted = true, false
 	}
+}
+
+// requireText refuses a record in which a field without a sample is not text, because the mask of any
+// other field keeps that field's type.
+func (p *pipeline) requireText(v value) {
+	isText := v.typeInSchema + ` in ["string", nil]`
+	if v.typeInSchema == "" {
+		isText = "value == nil || " + p.value.decoded() + " == nil || type(" + v.expression + `) in ["string", "nil"]`
+	}
+	p.require("(" + isText + " || " + refusalOf("MaskField") + ")")
 }
 
 func (p *pipeline) flatten(s settings) {

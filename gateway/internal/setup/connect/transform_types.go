@@ -40,8 +40,6 @@ func (p *pipeline) cast(s settings) {
 	}
 }
 
-const unsampledCast = "this Cast depends on the field's type: import the connector again"
-
 func castValue(v value, target string) (_ value, isSupported bool) {
 	if v.kind == bytesKind || v.kind == structKind || v.kind == collectionKind {
 		return v, false
@@ -60,7 +58,7 @@ func castValue(v value, target string) (_ value, isSupported bool) {
 			return v.millis().call(dateOfMillis, textKind), true
 		}
 		if v.typeInSchema != "" {
-			return v.compute(`(TYPE in ["string", "int", "float", "decimal", "bool"] ? string(X) : refuse(LITERAL))`, textKind, unsampledCast), true
+			return v.compute(`(TYPE in ["string", "int", "float", "decimal", "bool"] ? string(X) : `+refusalOf("Cast")+")", textKind), true
 		}
 		return v.call("string(X)", textKind), !v.kind.isTime()
 	case "boolean":

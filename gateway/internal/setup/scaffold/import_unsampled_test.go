@@ -24,7 +24,7 @@ func TestAnImportAlsoFitsTheRecordsThatItCouldNotSample(t *testing.T) {
 		structKey = `{"schema":{"type":"struct","fields":[{"field":"id","type":"int32"},{"field":"site","type":"string"}]},"payload":{"id":7,"site":"s"}}`
 		plainKey  = `{"schema":{"type":"int32"},"payload":7}`
 		sqlite    = jdbc + "connection.url=jdbc:sqlite:/var/lib/shop.db\n"
-		refused   = "this Cast depends on the field's type"
+		refused   = "depends on the field's type"
 		assorted  = `{"schema":{"type":"struct","fields":[{"field":"raw","type":"bytes"},` +
 			`{"field":"price","type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"2"}},` +
 			`{"field":"home","type":"struct","fields":[{"field":"since","type":"int32","name":"org.apache.kafka.connect.data.Date"}]}]},` +
@@ -61,6 +61,10 @@ func TestAnImportAlsoFitsTheRecordsThatItCouldNotSample(t *testing.T) {
 		"Debezium's date as text": {connector: debeziumJDBC + transformed("Cast$Value spec=born:string"), value: withSchema, want: refused},
 		"bytes as text":           {connector: jdbc + transformed("Cast$Value spec=raw:string"), value: assorted, want: refused},
 		"a nested date as text":   {connector: search + transformed(flat, "Cast$Value spec=home_since:string"), key: "k", value: assorted, want: refused},
+		"masked text":             {connector: search + transformed("MaskField$Value fields=ssn,none"), key: "k", value: withSchema, want: `"ssn":""`},
+		"a masked number":         {connector: search + transformed("MaskField$Value fields=id"), key: "k", value: withSchema, want: refused},
+		"masked text in JSON":     {connector: objects + plain + transformed("MaskField$Value fields=a,b,none"), value: `{"a":"x","b":null}`, want: `{"a":"","b":null}`},
+		"a masked number in JSON": {connector: objects + plain + transformed("MaskField$Value fields=a"), value: `{"a":1}`, want: refused},
 		"a date in SQLite":        {connector: sqlite, value: dated, want: `"day":777600000000`},
 		"a nested date in SQLite": {connector: sqlite + transformed(flat), value: assorted, want: `"home_since":172800000`},
 		"a moved date in SQLite":  {connector: sqlite + transformed("Flatten$Value", "ReplaceField$Value renames=home.since:since"), value: assorted, want: `"since":172800000`},
