@@ -47,9 +47,9 @@ func fieldType(path []string) string {
 	return "fieldType(" + strings.Join(names, ", ") + ")"
 }
 
-// refusalOf returns the expression that refuses a record whose field does not have the type that the import has assumed.
-func refusalOf(transform string) string {
-	return "refuse(" + quote(transform+" depends on the field's type: import the connector again") + ")"
+// wrongAssumption returns the reason to refuse a record whose field has another type than a transform needs.
+func wrongAssumption(transform, field string) string {
+	return transform + ": the field " + field + " does not have the type that the import assumed: import the connector again, now that its topic has records"
 }
 
 // value is an expression with what is known about its result.
@@ -74,6 +74,7 @@ func (v value) String() string {
 }
 
 // call applies a function that passes nil on. In the template, X stands for the value, and TYPE for its typeInSchema.
+// A name or any other text of the user must be passed as the literal, because it can contain those words.
 func (v value) call(template string, result kind, literals ...string) value {
 	replacements := []string{"X", v.expression, "TYPE", v.typeInSchema}
 	for _, literal := range literals {

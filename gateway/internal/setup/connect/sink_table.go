@@ -125,8 +125,8 @@ func (p *pipeline) recordKey(t jdbcTable, listed []string) []string {
 	case !isStruct:
 		p.keyColumn(names[0], p.keyValue())
 	case len(names) == 1 && p.keys.copies == nil && p.sample.key == nil:
-		whole := p.keyValue()
-		p.keyColumn(names[0], whole.call(`(type(X) == "map" ? `+access("X", p.keys.originalPath(names))+" : X)", unknownKind))
+		whole := p.keyValue().expression
+		p.keyColumn(names[0], value{expression: "(type(" + whole + `) == "map" ? ` + access(whole, p.keys.originalPath(names)) + " : " + whole + ")"})
 	default:
 		for _, name := range names {
 			p.keyColumn(name, p.keyValue(name))

@@ -53,7 +53,7 @@ func (p *pipeline) maskField(s settings) {
 		switch {
 		case was.kind == textKind || was.kind == unknownKind:
 			if was.kind == unknownKind && !f.isComputed {
-				p.requireText(was)
+				p.requireText(f)
 			}
 			f.value = was.compute("LITERAL", textKind, replacement)
 			if !f.isComputed || f.mask != nil {
@@ -71,12 +71,13 @@ func (p *pipeline) maskField(s settings) {
 
 // requireText refuses a record in which a field without a sample is not text, because the mask of any
 // other field keeps that field's type.
-func (p *pipeline) requireText(v value) {
+func (p *pipeline) requireText(f *field) {
+	v := f.value
 	isText := v.typeInSchema + ` in ["string", nil]`
 	if v.typeInSchema == "" {
 		isText = "value == nil || " + p.value.decoded() + " == nil || type(" + v.expression + `) in ["string", "nil"]`
 	}
-	p.require("(" + isText + " || " + refusalOf("MaskField") + ")")
+	p.require("(" + isText + " || refuse(" + quote(wrongAssumption("MaskField", f.name)) + "))")
 }
 
 func (p *pipeline) flatten(s settings) {

@@ -25,7 +25,7 @@ func (p *pipeline) cast(s settings) {
 			continue
 		}
 		target := strings.ToLower(pair[1])
-		cast, isSupported := castValue(f.value, target)
+		cast, isSupported := castValue(f, target)
 		if !isSupported {
 			s.refuse("spec", "the import cannot cast %q from its type to %s", f.name, pair[1])
 		}
@@ -40,7 +40,8 @@ func (p *pipeline) cast(s settings) {
 	}
 }
 
-func castValue(v value, target string) (_ value, isSupported bool) {
+func castValue(f *field, target string) (_ value, isSupported bool) {
+	v := f.value
 	if v.kind == bytesKind || v.kind == structKind || v.kind == collectionKind {
 		return v, false
 	}
@@ -58,7 +59,7 @@ func castValue(v value, target string) (_ value, isSupported bool) {
 			return v.millis().call(dateOfMillis, textKind), true
 		}
 		if v.typeInSchema != "" {
-			return v.compute(`(TYPE in ["string", "int", "float", "decimal", "bool"] ? string(X) : `+refusalOf("Cast")+")", textKind), true
+			return v.compute(`(TYPE in ["string", "int", "float", "decimal", "bool"] ? string(X) : refuse(LITERAL))`, textKind, wrongAssumption("Cast", f.name)), true
 		}
 		return v.call("string(X)", textKind), !v.kind.isTime()
 	case "boolean":

@@ -183,6 +183,7 @@ func TestASettingThatCannotBeTranslatedRefusesOnlyItsConnector(t *testing.T) {
 		objects + parquet + "topics=empty\npartitioner.class=DailyPartitioner\ntimezone=UTC\ntimestamp.extractor=RecordField\ntimestamp.field=at": "timestamp.field",
 		jdbc + "pk.mode=record_key\npk.fields=k\n" + transformed("ReplaceField$Key renames=a:k exclude=b"):                                        "transforms.t0.type",
 		iceberg + "iceberg.tables=db.t\niceberg.catalog.type=hive":                                                                                "iceberg.catalog.type",
+		jdbc + "topics=empty\nconnection.url=jdbc:sqlite:a.db\nkey.converter=JsonConverter\npk.mode=record_key\npk.fields=k":                      "key.converter",
 		jdbc + "table.name.format=good":                                                                                                           "connector.class",
 	} {
 		result, path := in.run(t, "", jdbc+"table.name.format=good", connector)

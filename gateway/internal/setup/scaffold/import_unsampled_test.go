@@ -24,7 +24,7 @@ func TestAnImportAlsoFitsTheRecordsThatItCouldNotSample(t *testing.T) {
 		structKey = `{"schema":{"type":"struct","fields":[{"field":"id","type":"int32"},{"field":"site","type":"string"}]},"payload":{"id":7,"site":"s"}}`
 		plainKey  = `{"schema":{"type":"int32"},"payload":7}`
 		sqlite    = jdbc + "connection.url=jdbc:sqlite:/var/lib/shop.db\n"
-		refused   = "depends on the field's type"
+		refused   = "does not have the type that the import assumed"
 		assorted  = `{"schema":{"type":"struct","fields":[{"field":"raw","type":"bytes"},` +
 			`{"field":"price","type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"2"}},` +
 			`{"field":"home","type":"struct","fields":[{"field":"since","type":"int32","name":"org.apache.kafka.connect.data.Date"}]}]},` +
@@ -44,6 +44,7 @@ func TestAnImportAlsoFitsTheRecordsThatItCouldNotSample(t *testing.T) {
 		"a key with fields":       {connector: byKey + "insert.mode=upsert\npk.fields=id,site\n", key: structKey, value: withSchema, want: `"id":7`},
 		"a key that is a number":  {connector: byKey + "insert.mode=upsert\npk.fields=id\n", key: plainKey, value: withSchema, want: `"id":7`},
 		"a renamed key":           {connector: byKey + "insert.mode=upsert\npk.fields=no\n" + transformed("ReplaceField$Key renames=id:no"), key: structKey, value: withSchema, want: `"no":7`, lacks: `"id":7`},
+		"a key in capitals":       {connector: byKey + "pk.fields=TAX_TYPE\n", key: strings.ReplaceAll(structKey, `"id"`, `"TAX_TYPE"`), value: withSchema, want: `"TAX_TYPE":7`},
 		"an appended key":         {connector: byKey, key: structKey, value: withSchema, want: `"id":7`},
 		"a part of that key":      {connector: byKey + "pk.fields=id\n", key: structKey, value: withSchema, want: `"id":7`, lacks: "site"},
 		"an appended number":      {connector: byKey + "pk.fields=id\n", key: plainKey, value: withSchema, want: `"id":7`},
@@ -57,12 +58,12 @@ func TestAnImportAlsoFitsTheRecordsThatItCouldNotSample(t *testing.T) {
 		"a number as text":        {connector: jdbc + transformed("Cast$Value spec=id:string,born:string"), value: withSchema, want: `"born":"9000"`},
 		"a decimal as text":       {connector: jdbc + transformed("Cast$Value spec=price:string"), value: assorted, want: `"price":"12.30"`},
 		"a date as text":          {connector: sqlite + transformed("Cast$Value spec=day:string"), value: dated, want: refused},
-		"a timestamp as text":     {connector: jdbc + transformed("Cast$Value spec=at:string"), value: withSchema, want: refused},
+		"a timestamp as text":     {connector: jdbc + transformed("Cast$Value spec=at:string"), value: withSchema, want: "Cast: the field at " + refused},
 		"Debezium's date as text": {connector: debeziumJDBC + transformed("Cast$Value spec=born:string"), value: withSchema, want: refused},
 		"bytes as text":           {connector: jdbc + transformed("Cast$Value spec=raw:string"), value: assorted, want: refused},
 		"a nested date as text":   {connector: search + transformed(flat, "Cast$Value spec=home_since:string"), key: "k", value: assorted, want: refused},
 		"masked text":             {connector: search + transformed("MaskField$Value fields=ssn,none"), key: "k", value: withSchema, want: `"ssn":""`},
-		"a masked number":         {connector: search + transformed("MaskField$Value fields=id"), key: "k", value: withSchema, want: refused},
+		"a masked number":         {connector: search + transformed("MaskField$Value fields=id"), key: "k", value: withSchema, want: "MaskField: the field id " + refused},
 		"masked text in JSON":     {connector: objects + plain + transformed("MaskField$Value fields=a,b,none"), value: `{"a":"x","b":null}`, want: `{"a":"","b":null}`},
 		"a masked number in JSON": {connector: objects + plain + transformed("MaskField$Value fields=a"), value: `{"a":1}`, want: refused},
 		"a date in SQLite":        {connector: sqlite, value: dated, want: `"day":777600000000`},
