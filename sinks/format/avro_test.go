@@ -222,6 +222,13 @@ func TestAKeyThatOverridesAFieldIsWrittenToAvro(t *testing.T) {
 	}
 }
 
+func TestADateInMillisIsWrittenToAvroAsALong(t *testing.T) {
+	topic := newAvroTopic(t, `{"name":"day","type":{"type":"int","logicalType":"date"}},{"name":"n","type":"int"}`)
+	topic.mapping.LogicalTypes = "millis"
+	file := writeAvro(t, avroFormat(t, topic.mapping, format.Layout{}), topic.value(t, 1, map[string]any{"day": 9000, "n": 2}))
+	sameJSON(t, file.rows[0], `{"day":{"long":777600000000},"n":2}`)
+}
+
 // typesOf lists the fields of a file whose fields are all optional.
 func typesOf(file avroFile) string {
 	var types []string

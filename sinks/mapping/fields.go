@@ -180,6 +180,8 @@ type filler struct {
 	origins []int
 	// fields and dated are buffers.
 	fields, dated []typed.Field
+	// millis has the results of asMillis.
+	millis map[*typed.Schema]*typed.Schema
 	// rest is the index of the rest column, or -1.
 	rest    int
 	objects rest.Builder

@@ -57,7 +57,16 @@ func countsDays(s *typed.Schema) bool {
 // millisSchema describes a date under logicalTypes = "millis".
 var millisSchema = typed.NewSchema(typed.Shape{Kind: colkind.Int.Name()})
 
-func asMillis(days *typed.Schema) *typed.Schema { return millisSchema.Renamed(days.Name, days.Aliases) }
+// asMillis returns the same result for each record of a schema, because sinks cache their plans by it.
+func (f *filler) asMillis(days *typed.Schema) *typed.Schema {
+	if f.millis[days] == nil {
+		if f.millis == nil || len(f.millis) == maxLayouts {
+			f.millis = map[*typed.Schema]*typed.Schema{}
+		}
+		f.millis[days] = millisSchema.Renamed(days.Name, days.Aliases)
+	}
+	return f.millis[days]
+}
 
 // withDatesAsMillis implements logicalTypes = "millis". It returns a copy, because expressions still see the days.
 func (f *filler) withDatesAsMillis(fields []typed.Field) []typed.Field {
@@ -68,7 +77,7 @@ func (f *filler) withDatesAsMillis(fields []typed.Field) []typed.Field {
 		if !countsDays(field.Schema) || field.Masked || field.Hashed {
 			continue
 		}
-		field.Kind, field.Schema = millisSchema.Kind, asMillis(field.Schema)
+		field.Kind, field.Schema = millisSchema.Kind, f.asMillis(field.Schema)
 		if field.Class == typed.Int {
 			field.Int *= millisPerDay
 		}

@@ -101,7 +101,7 @@ func (p *Program) layoutOf(object *typed.Schema) []provenance.Field {
 	}
 	for i, f := range layout {
 		if p.config.LogicalTypes == dialect.Millis && f.Change == provenance.Untouched && countsDays(f.Schema) {
-			layout[i] = provenance.Field{Schema: asMillis(f.Schema), Path: f.Path, Change: provenance.Rewritten}
+			layout[i] = provenance.Field{Schema: p.filler.asMillis(f.Schema), Path: f.Path, Change: provenance.Rewritten}
 		}
 	}
 	if d.layouts == nil || len(d.layouts) == maxLayouts {

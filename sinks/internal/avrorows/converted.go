@@ -22,7 +22,7 @@ const uint64Digits = 20
 type converted struct {
 	of     *parquet.FieldType
 	unpack unpack
-	// part is the argument of [parquet.FieldType.Unpack].
+	// part is the first argument of unpack.
 	part     int
 	nullable bool
 	// typ does not include null.
