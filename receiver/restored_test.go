@@ -155,7 +155,8 @@ func TestARestoreIsNoticedWithinASession(t *testing.T) {
 			if last := x.log.Fingerprint("a", 0); last.Known() {
 				t.Errorf("a log that takes no fingerprints has %+v", last)
 			}
-			x.original.serveAsStored([][]byte{plainBatch(20, 10)}, 15)
+			// The batch must end where the partition ends. A fetch beyond that would end the session.
+			x.original.serveAsStored([][]byte{plainBatch(15, 10)}, 15)
 			event(x)
 			r.awaitDiverged()
 		})
