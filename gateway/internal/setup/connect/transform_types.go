@@ -25,12 +25,14 @@ func (p *pipeline) cast(s settings) {
 			continue
 		}
 		target := strings.ToLower(pair[1])
-		cast, isSupported := castValue(f, target)
+		cast, isSupported := p.castValue(f, target)
 		if !isSupported {
 			s.refuse("spec", "the import cannot cast %q from its type to %s", f.name, pair[1])
 		}
-		if target == "string" && f.value.kind == floatKind {
-			s.notef("Cast writes the float %q as text in Java's notation, such as 1.0E7, whereas Forebay keeps the digits of JSON, and otherwise writes the shortest form.", f.name)
+		mayBeFloat := f.value.kind == floatKind || (f.value.kind == unknownKind && f.value.typeInSchema == "")
+		if target == "string" && mayBeFloat {
+			s.notef("Cast writes a float in %q as text in Java's notation, such as 1.0E7. Forebay's text can differ if the number is below 0.001 "+
+				"or at least a million, or if its JSON has trailing zeros, as in 20.50.", f.name)
 		}
 		if target == "int8" || target == "int16" {
 			s.notef("Cast lets a value of %q wrap around if it exceeds %s. Forebay keeps the value, or refuses it if the column is too narrow.", f.name, target)
@@ -40,7 +42,7 @@ func (p *pipeline) cast(s settings) {
 	}
 }
 
-func castValue(f *field, target string) (_ value, isSupported bool) {
+func (p *pipeline) castValue(f *field, target string) (_ value, isSupported bool) {
 	v := f.value
 	if v.kind == bytesKind || v.kind == structKind || v.kind == collectionKind {
 		return v, false
@@ -58,8 +60,11 @@ func castValue(f *field, target string) (_ value, isSupported bool) {
 		if v.kind == dateKind {
 			return v.millis().call(dateOfMillis, textKind), true
 		}
+		if v.kind == floatKind && p.value.hasSchema() { // Java gives a whole number a point
+			return v.compute(`(X == floor(X) && abs(X) < 1e7 ? string(int(X)) + ".0" : string(X))`, textKind), true
+		}
 		if v.typeInSchema != "" {
-			return v.compute(`(TYPE in ["string", "int", "float", "decimal", "bool"] ? string(X) : refuse(LITERAL))`, textKind, wrongAssumption("Cast", f.name)), true
+			return v.compute(`(TYPE in ["string", "int", "decimal", "bool"] ? string(X) : refuse(LITERAL))`, textKind, wrongAssumption("Cast", f.name)), true
 		}
 		return v.call("string(X)", textKind), !v.kind.isTime()
 	case "boolean":

@@ -57,6 +57,7 @@ func TestAnImportAlsoFitsTheRecordsThatItCouldNotSample(t *testing.T) {
 		"seconds of a timestamp":  {connector: search + transformed("TimestampConverter$Value field=at target.type=unix unix.precision=seconds"), key: "k", value: withSchema, want: `"at":1772359200,`},
 		"a number as text":        {connector: jdbc + transformed("Cast$Value spec=id:string,born:string"), value: withSchema, want: `"born":"9000"`},
 		"a decimal as text":       {connector: jdbc + transformed("Cast$Value spec=price:string"), value: assorted, want: `"price":"12.30"`},
+		"a float as text":         {connector: jdbc + avro + transformed("Cast$Value spec=price:string"), value: inAvro, want: refused},
 		"a date as text":          {connector: sqlite + transformed("Cast$Value spec=day:string"), value: dated, want: refused},
 		"a timestamp as text":     {connector: jdbc + transformed("Cast$Value spec=at:string"), value: withSchema, want: "Cast: the field at " + refused},
 		"Debezium's date as text": {connector: debeziumJDBC + transformed("Cast$Value spec=born:string"), value: withSchema, want: refused},

@@ -130,7 +130,7 @@ func (d *chainDrawer) insert() {
 
 func (d *chainDrawer) cast() {
 	targets := map[string][]string{
-		"int": {"string", "float64", "boolean", "int64"}, "digits": {"int32", "int64", "float64"}, "float": {"int64"},
+		"int": {"string", "float64", "boolean", "int64"}, "digits": {"int32", "int64", "float64"}, "float": {"int64", "string"},
 		"bool": {"string", "int32"}, "decimal": {"float64", "int64"}, "time": {"int64"}, "text": {"boolean"},
 	}
 	if name := d.pick(slices.Collect(maps.Keys(targets))...); name != "" {
