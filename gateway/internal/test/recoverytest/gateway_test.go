@@ -170,10 +170,25 @@ func (g *gateway) settle(except ...string) (stopped map[string]bool) {
 			if err == nil {
 				stopped, err = atRest(status, except)
 			}
+			if err == nil {
+				err = g.acceptsCommands(n.http)
+			}
 			return err
 		})
 	}
 	return stopped
+}
+
+// acceptsCommands fails while a node that was elected is still starting its term. The status
+// already shows idle sinks by then.
+func (g *gateway) acceptsCommands(address string) error {
+	reasons, err := apiclient.New(address, "").Ready(g.t.Context())
+	for _, reason := range reasons {
+		if strings.HasSuffix(reason, api.ReasonNoLeader) || strings.HasSuffix(reason, api.ReasonOpeningSinks) {
+			return errors.New(reason)
+		}
+	}
+	return err
 }
 
 func atRest(status api.Status, except []string) (map[string]bool, error) {
