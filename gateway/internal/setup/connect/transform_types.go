@@ -60,8 +60,9 @@ func (p *pipeline) castValue(f *field, target string) (_ value, isSupported bool
 		if v.kind == dateKind {
 			return v.millis().call(dateOfMillis, textKind), true
 		}
-		if v.kind == floatKind && p.value.hasSchema() { // Java gives a whole number a point
-			return v.compute(`(X == floor(X) && abs(X) < 1e7 ? string(int(X)) + ".0" : string(X))`, textKind), true
+		if v.kind == floatKind && p.value.hasSchema() { // Java gives a whole number a point, and keeps the sign of a zero
+			const whole = `(hasPrefix(string(X), "-") ? "-" : "") + string(int(abs(X))) + ".0"`
+			return v.compute("(X == floor(X) && abs(X) < 1e7 ? "+whole+" : string(X))", textKind), true
 		}
 		if v.typeInSchema != "" {
 			return v.compute(`(TYPE in ["string", "int", "decimal", "bool"] ? string(X) : refuse(LITERAL))`, textKind, wrongAssumption("Cast", f.name)), true

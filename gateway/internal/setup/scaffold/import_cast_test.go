@@ -10,7 +10,7 @@ import (
 // The expected texts are those of Java's Double.toString.
 func TestAFloatIsCastToTextAsInJava(t *testing.T) {
 	for number, want := range map[string]string{
-		"20": "20.0", "20.5": "20.5", "-3.0": "-3.0", "0": "0.0", "0.001": "0.001", "1000000": "1000000.0", "1.0E7": "1.0E7",
+		"20": "20.0", "20.5": "20.5", "-3.0": "-3.0", "0": "0.0", "-0.0": "-0.0", "0.001": "0.001", "1000000": "1000000.0", "1.0E7": "1.0E7",
 	} {
 		value := `{"schema":{"type":"struct","fields":[{"field":"price","type":"double"}]},"payload":{"price":` + number + `}}`
 		in := importerOf(t, map[string][]record.Record{"prices": {{Value: []byte(value)}}})
