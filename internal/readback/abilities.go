@@ -92,6 +92,9 @@ type Abilities struct {
 	// generated all values that [KeyedRow.Foreign] refers to, by a serial ID, a default or a trigger.
 	ResetsOnlyGenerated func() bool
 
+	// StoredTables visits each existing table of the sink, whether or not a record has named it.
+	StoredTables func(ctx context.Context, visit func(*StoredTable) error) error
+
 	// The following abilities are those of a Folder.
 
 	// FindFiles looks up files at a cost that does not depend on the folder's size.

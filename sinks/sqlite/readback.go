@@ -76,6 +76,11 @@ func (*tableReader) HasVaryingDefault(stored *sqlsink.Stored, c *sqlsink.StoredC
 	return new(session).HasVaryingDefault(stored, c)
 }
 
+// ChangedSQL is that of a session.
+func (*tableReader) ChangedSQL(stored *sqlsink.Stored, c *sqlsink.StoredColumn) string {
+	return new(session).ChangedSQL(stored, c)
+}
+
 // TriggerSources is that of a session.
 func (r *tableReader) TriggerSources(ctx context.Context, stored *sqlsink.Stored) ([][]string, error) {
 	conn, err := r.db.Conn(ctx)

@@ -96,7 +96,7 @@ func (t *table) deletionIn(v *state.View, m mapped.Mapping) deletion.Table {
 		schema = v.Schema()
 	}
 	return deletion.Table{
-		Identifier: strings.ReplaceAll(quote(t.name), ".", "`.`"),
+		Identifier: t.identifier(),
 		Origin:     deletion.OriginOf(m, func(name string) deletion.Column { return findColumn(schema, name) }),
 		Instead:    "Instead, roll the table back to a snapshot from before those records, and resume the sink with --accept-repeats.",
 	}

@@ -8,6 +8,7 @@ import (
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
+	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/mapping"
 )
 
@@ -68,11 +69,8 @@ func (t *trial) Try(ctx context.Context, rec *sinks.Record, into *readback.Outco
 
 func (t *trial) ScanStored(ctx context.Context, each func(*readback.KeyedRow, []readback.UniqueValue) error) error {
 	table := t.own.table
-	v, err := table.load(ctx)
-	switch {
-	case errors.Is(err, catalog.ErrNoTable):
-		return nil
-	case err != nil || v.Shape() == nil:
+	v, err := table.loadWithColumns(ctx)
+	if v == nil {
 		return err
 	}
 	describe, err := t.rows.Describer(v.Shape())
@@ -80,4 +78,16 @@ func (t *trial) ScanStored(ctx context.Context, each func(*readback.KeyedRow, []
 		return table.wrap(err)
 	}
 	return table.scanKeyed(ctx, v, allFiles, describe, func(row *readback.KeyedRow) error { return each(row, nil) })
+}
+
+// loadWithColumns returns nil if the table does not exist, or has no columns yet.
+func (t *table) loadWithColumns(ctx context.Context) (*state.View, error) {
+	v, err := t.load(ctx)
+	switch {
+	case errors.Is(err, catalog.ErrNoTable):
+		return nil, nil
+	case err != nil || v.Shape() == nil:
+		return nil, err
+	}
+	return v, nil
 }

@@ -34,5 +34,6 @@ func (r *trial) Abilities() readback.Abilities {
 	return readback.Abilities{
 		FilledColumns:       r.FilledColumns,
 		ResetsOnlyGenerated: r.ResetsOnlyGenerated,
+		StoredTables:        r.StoredTables,
 	}
 }
