@@ -50,7 +50,7 @@ var allowed = map[string][]string{
 	},
 	recovery + "rewind": {
 		"receiver", cluster + "forward", delivery + "backfill", gateway + "config", delivery + "destinations", delivery + "logpoint", delivery + "positions",
-		delivery + "sinkbuild", delivery + "upserts", "internal/api", "internal/readback", "replicate", "sinks",
+		delivery + "sinkbuild", delivery + "upserts", "internal/api", "internal/readback", "internal/typed", "replicate", "sinks",
 	},
 	setup + "connect":      {gateway + "config", setup + "tomldoc", setup + "topicsample", "internal/typed", "sinks"},
 	setup + "tomldoc":      {setup + "dryrun"},

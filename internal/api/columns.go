@@ -16,7 +16,8 @@ type SinkColumns struct {
 	// UnusedFields lists up to 64 record fields that are not stored in any column. The names are
 	// treated as text quoted from records.
 	UnusedFields []string `json:"unusedFields,omitempty"`
-	// AlwaysNil lists the columns for which no record had a value.
+	// AlwaysNil lists the columns for which no record had a value, except for the columns of
+	// fields that the mapping omits on purpose.
 	AlwaysNil []string `json:"alwaysNil,omitempty"`
 	// Units contains the probable unit of each column whose numbers are interpreted as milliseconds
 	// but do not look like milliseconds.

@@ -21,6 +21,7 @@ import (
 	"forebay/gateway/internal/node/inforce"
 	"forebay/gateway/internal/node/lanes"
 	"forebay/gateway/internal/recovery/rewind"
+	"forebay/gateway/internal/recovery/rewind/remnant"
 	"forebay/internal/api"
 	"forebay/internal/base/release"
 	"forebay/internal/notice"
@@ -277,6 +278,15 @@ func (v *Reporter) SinksOf(local *lanes.Lane, lead *lanes.Lead) []api.Sink {
 	return described.complete(api.Lane{Sinks: described.sinkStatus(lead.Claim.Lane, lead)}).Sinks
 }
 
+// columnsOf leaves out the columns that the mapping in force, which a resume may have loaded, keeps empty on purpose.
+func (local laneStatus) columnsOf(sink string, lead *lanes.Lead) *api.SinkColumns {
+	columns := api.ShowColumns(lead.Batcher.Findings(sink))
+	if version := local.of.InForce.Setup().Versions[sink]; version != nil && columns != nil && len(columns.AlwaysNil) > 0 {
+		columns.AlwaysNil = slices.DeleteFunc(columns.AlwaysNil, remnant.RulesOf(version.Remap.Load().Settings.Mapping).Omits)
+	}
+	return columns
+}
+
 // sinkStatus joins the cursors of the log with what the batcher is doing.
 func (local laneStatus) sinkStatus(lane *replicate.Lane, lead *lanes.Lead) []api.Sink {
 	var counts map[string]batcher.Counts
@@ -322,7 +332,7 @@ func (local laneStatus) sinkStatus(lane *replicate.Lane, lead *lanes.Lead) []api
 		}
 		if c, ok := counts[s.Name]; ok {
 			shown.Counts = &api.SinkCounts{Written: c.Written, LeftOut: c.LeftOut, Since: c.Since.UTC()}
-			shown.Columns = api.ShowColumns(lead.Batcher.Findings(s.Name))
+			shown.Columns = local.columnsOf(s.Name, lead)
 			shown.Warnings = lead.Batcher.Warnings(s.Name)
 			shown.Notices = notice.Texts(shown.Warnings)
 			if recent, mostly := lead.Batcher.MostlyRefused(s.Name); mostly {

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/recovery/rewind/remnant"
 	"forebay/internal/api"
 	"forebay/internal/readback"
 	"forebay/sinks"
 )
 
-// trialWait bounds the reading of the log for a command that shows no progress.
-const trialWait = 30 * time.Second
+// These bound the reading of the log, and the search for remnants, for a command that shows no progress.
+const trialWait, remnantWait = 30 * time.Second, 10 * time.Second
 
 // adviser serves a rewind whose rows the operator deletes.
 type adviser struct {
@@ -22,6 +23,8 @@ type adviser struct {
 	local    *Local
 	failure  error
 	warnings []string
+	// fields is that of the [forecast], if the keys were checked.
+	fields *remnant.Fields
 }
 
 func (s Sink) newAdviser(ctx context.Context, order api.RewindOrder) *adviser {
@@ -48,6 +51,7 @@ func (a *adviser) judgeKeys(ctx context.Context, lanes []Answer) (keyVerdict, er
 	if err != nil {
 		return v, err
 	}
+	a.fields = found.fields
 	return a.local.judgeKeys(ctx, a.command, lanes, found), nil
 }
 
@@ -119,6 +123,11 @@ func (a *adviser) advise(ctx context.Context, lanes []Answer, r *api.SinkRewound
 		a.adviseByLedger(ctx, lanes, r)
 	}
 	r.Warnings = append(r.Warnings, a.warnings...)
+	if a.local != nil {
+		ctx, cancel := context.WithTimeoutCause(ctx, remnantWait, fmt.Errorf("the search timed out after %v", remnantWait))
+		defer cancel()
+		r.Warnings = append(r.Warnings, a.local.foreseeRemnants(ctx, a.fields)...)
+	}
 }
 
 func (a *adviser) adviseByLedger(ctx context.Context, lanes []Answer, r *api.SinkRewound) {

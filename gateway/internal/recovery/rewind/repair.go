@@ -101,6 +101,7 @@ func (r *repair) run(ctx context.Context) (none api.SinkRepaired, err error) {
 		return none, errUnchanged(err.Error())
 	}
 	if r.command.DryRun {
+		v.warnings = append(v.warnings, r.local.foreseeRemnants(ctx, v.found.fields)...)
 		return v.result(), nil
 	}
 	r.progress.say("rewinding sink %s", r.Name)
@@ -121,7 +122,7 @@ func (r *repair) run(ctx context.Context) (none api.SinkRepaired, err error) {
 	if err := r.cluster.Resume(ctx, api.SinkResumption{AcceptRepeats: true, AcceptMissing: acceptsHoles}); err != nil {
 		return none, fmt.Errorf("%w. Run the command again to finish the repair", err)
 	}
-	return r.finish(ctx, lanes, v.result())
+	return r.finish(ctx, lanes, v.result(), v.found)
 }
 
 // checkEarlierRun reports the refusals of the same command, whose end the operator may have missed.
@@ -148,8 +149,8 @@ func (r *repair) deleteRows(ctx context.Context, v *vetting, lanes []Answer) err
 	return r.local.Built.Repair.Table.Deleter().DeleteRows(ctx, what, v.deletion.Matches)
 }
 
-// finish waits for the sink, and counts what stays out.
-func (r *repair) finish(ctx context.Context, before []Answer, result api.SinkRepaired) (api.SinkRepaired, error) {
+// finish waits for the sink, counts what stays out, and looks for remnants. found may be nil.
+func (r *repair) finish(ctx context.Context, before []Answer, result api.SinkRepaired, found *forecast) (api.SinkRepaired, error) {
 	after, err := r.follow(ctx, before[0].Rewind.ID)
 	if err != nil {
 		return result, err
@@ -163,9 +164,16 @@ func (r *repair) finish(ctx context.Context, before []Answer, result api.SinkRep
 	if r.command.backfills() { // it stops at each refusal that nobody has accepted
 		result.From = cmp.Or(result.From, r.command.From)
 		result.Next = "forebay audit --sink " + r.Name + " --from-kafka --strict"
-		return result, r.settleDeletes(ctx)
+		err = r.settleDeletes(ctx)
+	} else {
+		err = r.checkAllTaken(after)
 	}
-	return result, r.checkAllTaken(after)
+	if err != nil {
+		return result, err
+	}
+	warnings, err := r.checkRemnants(ctx, found)
+	result.Warnings = append(result.Warnings, warnings...)
+	return result, err
 }
 
 // checkAllTaken fails if the rewind has led to refusals that its trial did not foresee.

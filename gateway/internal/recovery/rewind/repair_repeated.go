@@ -17,7 +17,7 @@ func (r *repair) takeUp(ctx context.Context, lanes []Answer) (none api.SinkRepai
 	if err := r.cluster.Resume(ctx, api.SinkResumption{}); err != nil {
 		return none, err
 	}
-	result, err := r.finish(ctx, lanes, api.SinkRepaired{SinkRewound: r.report(lanes, false)})
+	result, err := r.finish(ctx, lanes, api.SinkRepaired{SinkRewound: r.report(lanes, false)}, nil)
 	if err != nil || !hadDelivered || r.hasAllRows(ctx) {
 		return result, err
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/delivery/upserts"
+	"forebay/gateway/internal/recovery/rewind/remnant"
 	"forebay/internal/readback"
 	"forebay/internal/record/provenance"
 )
@@ -26,6 +27,8 @@ type forecast struct {
 	keys           upserts.Findings
 	// resetsOnlyGenerated is true if the database has generated all values that keys.Reset counts.
 	resetsOnlyGenerated bool
+	// fields is nil if the table cannot have remnants.
+	fields *remnant.Fields
 }
 
 // trial makes a forecast.
@@ -52,6 +55,9 @@ func (l *Local) try(ctx context.Context, lanes []Answer, keys bool, each func())
 	t := &trial{local: l, records: l.newSource(), table: table, spans: streamSpans{}, each: each}
 	defer t.records.close()
 	t.tables = map[string][]string{}
+	if l.mayHaveRemnants() {
+		t.fields = remnant.NewFields(l.Settings.Mapping)
+	}
 	if keys {
 		t.check = upserts.NewCheck(l.Config.Node.DataDir)
 		defer t.check.Close()
@@ -120,6 +126,11 @@ func (t *trial) read(ctx context.Context, k int, s *Survey, which part) error {
 		}
 		if rec.role == upserts.Repeated {
 			t.rows += int64(t.outcome.Rows)
+		}
+		if t.fields != nil && t.outcome.Rows > 0 {
+			if err := t.fields.Note(ctx, t.outcome.Table, rec.Record); err != nil {
+				return err
+			}
 		}
 		if t.check == nil {
 			return nil
