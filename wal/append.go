@@ -38,6 +38,7 @@ func (l *Log) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e}) }
 
 // StoreLogs appends entries. When it returns nil they are durable. That takes one sync, or more if
 // a segment ends. The log keeps references to the entries' Data, so the caller must not change it.
+// An entry whose Extensions are "segment" starts a new segment.
 //
 // The entries must follow the last one, with two exceptions:
 //   - An empty log begins with any index.
@@ -65,8 +66,29 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 	if err := l.admit(logs); err != nil {
 		return err
 	}
+	for len(logs) > 0 {
+		n := untilCheckpoint(logs)
+		if err := l.append(logs[:n]); err != nil {
+			return err
+		}
+		logs = logs[n:]
+	}
+	l.metrics.appendSeconds.Observe(time.Since(began).Seconds())
+	if l.rolls < reopenAfter || !l.structure.TryLock() {
+		return nil // a trim is changing the directory; the next store reopens the library
+	}
+	defer l.structure.Unlock()
+	return l.reopenLibrary()
+}
+
+// append durably stores admitted entries, of which only the first may be a checkpoint.
+func (l *Log) append(logs []*raft.Log) error {
+	ended, err := l.endSegmentBefore(logs[0])
+	if err != nil {
+		return err
+	}
 	names := &dirSyncer{sync: func() error { return l.files.SyncDir(l.p.Segments) }}
-	plan, bytes, err := l.write(logs, names)
+	plan, bytes, err := l.write(logs, ended, names)
 	var file *handle
 	if err == nil {
 		file, err = l.syncWritten(plan, names)
@@ -86,12 +108,7 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 	l.publish(plan, file, logs)
 	l.metrics.appended.Add(float64(len(logs)))
 	l.metrics.appendedBytes.Add(float64(bytes))
-	l.metrics.appendSeconds.Observe(time.Since(began).Seconds())
-	if l.rolls < reopenAfter || !l.structure.TryLock() {
-		return nil // a trim is changing the directory; the next store reopens the library
-	}
-	defer l.structure.Unlock()
-	return l.reopenLibrary()
+	return nil
 }
 
 // admit refuses entries that cannot be stored, before anything is written. If the entries replace
@@ -162,12 +179,13 @@ func checkTerm(term uint64, e *raft.Log) error {
 // segment.
 //
 // The plans repeat the library's rule. A segment ends once its size reaches the limit. A reopened
-// segment that is over the limit ends before the first write.
+// segment that is over the limit ends before the first write. ended says that the last segment
+// already has an empty successor.
 //
 // At most one new segment waits for the directory's sync. Otherwise a power cut could keep the
 // second name and lose the first. The one exception is an entry as large as a segment, written
 // after a reopened segment that is over the limit.
-func (l *Log) write(logs []*raft.Log, names *dirSyncer) ([]segmentPlan, int64, error) {
+func (l *Log) write(logs []*raft.Log, ended bool, names *dirSyncer) ([]segmentPlan, int64, error) {
 	t := l.active
 	p := segmentPlan{first: t.first, last: t.last, size: t.size, offsets: t.offsets, chain: t.chain, lastCRC: t.lastCRC}
 	plan := make([]segmentPlan, 0, 2)
@@ -175,7 +193,7 @@ func (l *Log) write(logs []*raft.Log, names *dirSyncer) ([]segmentPlan, int64, e
 		plan = append(plan, p)
 		p = segmentPlan{first: p.last + 1, last: p.last, lastCRC: p.lastCRC}
 	}
-	if p.size > l.cfg.SegmentSize {
+	if ended || p.size > l.cfg.SegmentSize {
 		roll()
 	}
 	synced := logfile.SyncMark{Index: t.last, Offset: t.size, CRC: t.lastCRC}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"forebay/internal/base/checkpoint"
 	"forebay/internal/test/await"
 	"forebay/wal"
 )
@@ -44,10 +45,15 @@ func (c *walClaim) term(index uint64) (term uint64) {
 	return term
 }
 
-// entry makes the entry at index. Its bytes are unique, and may nearly fill a segment.
+// entry makes the entry at index. Its bytes are unique, and may nearly fill a segment. One entry in
+// twelve is a checkpoint, which ends a segment early.
 func entry(index, term uint64) *raft.Log {
 	x := (index*31+term)*0x9e3779b97f4a7c15 + 1
 	size := 20 + x>>40%400
+	var extensions []byte
+	if x>>20%12 == 0 {
+		extensions = []byte(checkpoint.Extension)
+	}
 	switch x >> 50 % 16 {
 	case 0:
 		size = 3900
@@ -57,7 +63,7 @@ func entry(index, term uint64) *raft.Log {
 		size = 0
 	}
 	return &raft.Log{
-		Index: index, Term: term, Type: raft.LogCommand,
+		Index: index, Term: term, Type: raft.LogCommand, Extensions: extensions,
 		Data: bytes.Repeat(fmt.Appendf(nil, "%d/%d.", index, term), int(size)/3+1)[:size],
 	}
 }
