@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // newRaftLogger returns a logger for Raft that writes to ours. Raft's info lines become debug
@@ -29,7 +31,8 @@ type raftSink struct {
 func (s *raftSink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	ctx := context.Background()
 	l := s.level(level)
-	if peerMessages[msg] {
+	needsSnapshot := msg == "failed to get log" && slices.Contains(args, any(raft.ErrLogNotFound))
+	if peerMessages[msg] || needsSnapshot {
 		l = slog.LevelDebug
 	}
 	if !s.to.Enabled(ctx, l) {
@@ -51,6 +54,7 @@ var peerMessages = map[string]bool{
 	"failed to contact quorum of nodes, stepping down": true, "heartbeat timeout reached, starting election": true,
 	"Election timeout reached, restarting election": true, "rejecting vote request since we have a leader": true,
 	"rejecting pre-vote request since we have a leader": true, "appendEntries rejected, sending older logs": true,
+	"failed to install snapshot": true,
 }
 
 func (s *raftSink) level(l hclog.Level) slog.Level {
