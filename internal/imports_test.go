@@ -138,6 +138,7 @@ var free = []string{
 // allowedInTests lists the further rooms that a room's tests may import, besides internal/test.
 var allowedInTests = map[string][]string{
 	"receiver":              {"replicate"},
+	"replicate":             {"wal"},
 	server + "admin":        {server + "page"},
 	recovery + "adopt":      {"gateway", gateway + "node", delivery + "topicinfo", "wal"},
 	recovery + "waltool":    {"wal"},

@@ -57,7 +57,8 @@ type Config struct {
 	// of a lane's share of MaxBytes.
 	SnapshotBytes   int64
 	SnapshotEntries int64
-	// Retention is how long a delivered batch stays in the log, counted from its cut.
+	// Retention is how long a delivered batch stays in the log, counted from its cut. It also
+	// sets the interval of the checkpoints that let the log shrink by age.
 	Retention time.Duration
 	// MaxBytes limits the logs of all lanes of the node together. Intake is held at this size. 0
 	// means no limit.

@@ -18,6 +18,8 @@
 //   - Entries at or above the floor are never removed from the log. A snapshot that is sent to
 //     another node is always below the floor, so undelivered entries reach that node through normal
 //     replication.
+//   - Released records leave the disk within a time that depends on [Config.Retention], even if the
+//     lane is idle. See DESIGN.md, "Deleting records by age".
 //   - Appending a block waits while the log is out of space (see [Term.Held]). The small entries
 //     that free space never wait.
 //

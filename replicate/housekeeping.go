@@ -35,6 +35,7 @@ func (l *Lane) housekeep() {
 				l.cfg.Logger.Error("failed to take a snapshot; retrying", "error", err, "retry_in", snapshotRetry)
 			}
 		}
+		l.machine.moveFloor() // an idle lane applies no entry after a start or a checkpoint's grace
 		if err := l.compact(); err != nil {
 			l.cfg.Logger.Error("failed to remove old log entries", "error", err)
 		}
@@ -59,7 +60,6 @@ func (l *Lane) snapshot() error {
 	case err == nil:
 		l.metrics.snapshots.WithLabelValues("ok").Inc()
 		l.machine.snapshotTaken()
-		l.machine.moveFloor()
 		return nil
 	case errors.Is(err, raft.ErrNothingNewToSnapshot), errors.Is(err, raft.ErrRaftShutdown):
 		return nil
@@ -79,5 +79,6 @@ func (l *Lane) compact() error {
 	if first > 0 && first < keep {
 		err = l.store.DeleteRange(first, keep-1)
 	}
-	return errors.Join(err, l.snapshots.prune(l.limits.Load().MaxBytes/int64(max(l.cfg.Lanes, 1))))
+	share := l.limits.Load().MaxBytes / int64(max(l.cfg.Lanes, 1))
+	return errors.Join(err, l.snapshots.prune(share, l.checkpointHistory().Indexes))
 }

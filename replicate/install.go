@@ -33,6 +33,9 @@ func (i installer) Restore(r io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
+	// The floor must not move while the state and the log do not belong together.
+	i.floorMu.Lock()
+	defer i.floorMu.Unlock()
 	first, last, err := bounds(i.log)
 	if err != nil {
 		return err
@@ -54,9 +57,7 @@ func (i installer) Restore(r io.ReadCloser) error {
 	if err := i.snapshots.installed(index); err != nil {
 		return fmt.Errorf("removing snapshots that are newer than the installed snapshot: %w", err)
 	}
-	i.floorMu.Lock()
 	i.logFloor.Store(index + 1)
-	i.floorMu.Unlock()
 	return resetLog(i.log, index, term)
 }
 

@@ -36,6 +36,8 @@ type machine struct {
 	watched     bool
 	sinkWatches sinkWatches
 	broken      error
+	// lastCut is the index of the last entry that ended a batch, or 0 if none was applied yet.
+	lastCut uint64
 
 	// floorMu keeps moves of the floor in order.
 	floorMu sync.Mutex
@@ -51,6 +53,8 @@ type machine struct {
 	// replayed is the log of a standalone node. It is nil in a cluster.
 	replayed *replayedLog
 	large    largeBlocks
+
+	checkpoints checkpoints
 }
 
 // response is the answer of the state machine to one entry.
@@ -67,8 +71,22 @@ func newMachine(store ProgressTracker, snapshots *snapshotStore, m *laneMetrics)
 // Apply implements raft.FSM.
 func (m *machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch implements raft.BatchingFSM.
+// ApplyBatch implements raft.BatchingFSM. It pauses at each checkpoint to take a snapshot.
 func (m *machine) ApplyBatch(logs []*raft.Log) []any {
+	at := slices.IndexFunc(logs, isCheckpoint)
+	if at < 0 {
+		return m.applyAll(logs)
+	}
+	out := m.applyAll(logs[:at+1])
+	m.completeCheckpoint(logs[at])
+	if rest := logs[at+1:]; len(rest) > 0 {
+		out = append(out, m.ApplyBatch(rest)...)
+	}
+	return out
+}
+
+// applyAll applies entries under one lock, and then tells the store how far the state has come.
+func (m *machine) applyAll(logs []*raft.Log) []any {
 	responses := make([]response, len(logs))
 	out := make([]any, len(logs))
 	var size int64
@@ -76,6 +94,7 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 	first := m.broken == nil
 	for i, l := range logs {
 		out[i] = &responses[i]
+		m.checkpoints.observe(l)
 		if l.Type != raft.LogCommand {
 			continue
 		}
@@ -121,6 +140,9 @@ func (m *machine) apply(l *raft.Log) response {
 	if m.st.Open().Bytes-before >= record.LargeBytes {
 		m.large.note(l.Index, l.Data)
 	}
+	if out.Seq > 0 {
+		m.lastCut = l.Index
+	}
 	var fatal *state.FatalError
 	switch {
 	case errors.As(out.Err, &fatal):
@@ -142,7 +164,7 @@ func (m *machine) moveFloor() {
 	m.mu.Unlock()
 	m.large.dropBelow(floor)
 	m.store.SetRead(undelivered)
-	keep := m.snapshots.setFloor(floor)
+	keep := m.snapshots.setFloor(m.checkpoints.holdBack(floor))
 	m.metrics.floor.Set(float64(floor))
 	if keep > m.logFloor.Load() {
 		m.logFloor.Store(keep)
@@ -222,11 +244,12 @@ func (m *machine) Restore(r io.ReadCloser) error {
 // restored replaces the state with that of a snapshot.
 func (m *machine) restored(st *state.State, index uint64) {
 	m.mu.Lock()
-	m.st = st
+	m.st, m.lastCut = st, 0
 	m.large.restore(index)
 	m.notify()
 	m.sinkWatches.notify(st)
 	m.mu.Unlock()
+	m.checkpoints.configuration, m.checkpoints.configuredAt = m.snapshots.configurationAt(index)
 	m.bytes.Store(0)
 	m.entries.Store(0)
 	m.applied.Store(index)

@@ -20,10 +20,10 @@ func TestEntriesCountWhileBytesAreDue(t *testing.T) {
 	if _, err := m.Snapshot(); err != nil {
 		t.Fatal(err)
 	}
-	m.Apply(&raft.Log{Index: 2, Type: raft.LogConfiguration})
+	m.Apply(&raft.Log{Index: 2, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(raft.Configuration{})})
 	m.snapshotTaken()
 	due = false
-	m.Apply(&raft.Log{Index: 3, Type: raft.LogConfiguration})
+	m.Apply(&raft.Log{Index: 3, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(raft.Configuration{})})
 	if got := m.entries.Load(); got != 3 || !due {
 		t.Errorf("counted %d entries, want 3; a snapshot is due: %t", got, due)
 	}

@@ -124,7 +124,9 @@ func (t *Term) copyAll(refs []state.ParkedRef) error {
 }
 
 // recopyBelow returns the index below which copies of parked records should be copied again, or 0.
-// Old copies keep the log from shrinking. Copying them again pays when both of these hold:
+// Old copies keep the log from shrinking. Those before the newest checkpoint are always copied
+// again, so that released records leave the disk in time. For later ones, it pays when both of
+// these hold:
 //
 //   - The log that only they keep is more than twice their size.
 //   - That part of the log is larger than SnapshotBytes, or room is low.
@@ -141,7 +143,7 @@ func (t *Term) recopyBelow() uint64 {
 	if behind > 2*t.ParkedBytes() && (behind > t.lane.limits.Load().SnapshotBytes || t.lane.space.lowOnRoom()) {
 		return below
 	}
-	return 0
+	return min(below, t.checkpointHistory().Newest())
 }
 
 // copyOne appends one parked record again.

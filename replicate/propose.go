@@ -13,18 +13,23 @@ import (
 // propose proposes an encoded entry other than a block, and waits for its outcome. If ctx ends
 // first, the entry may still be committed. term is the context of the entry's term.
 func (l *Lane) propose(ctx, term context.Context, entry []byte) (*response, error) {
+	return l.proposeLog(ctx, term, raft.Log{Data: entry})
+}
+
+// proposeLog is propose for an entry that may have extensions.
+func (l *Lane) proposeLog(ctx, term context.Context, entry raft.Log) (*response, error) {
 	if err := interrupted(ctx, term); err != nil {
 		return nil, err
 	}
 	if l.cfg.Readable != nil {
-		if err := l.cfg.Readable(entry); err != nil {
+		if err := l.cfg.Readable(entry.Data); err != nil {
 			return nil, err
 		}
 	}
 	if !l.control.acquire(ctx, term) {
 		return nil, interrupted(ctx, term)
 	}
-	res, err := l.await(ctx, term, func() raft.Future { return l.raft.Apply(entry, 0) }, l.control.release)
+	res, err := l.await(ctx, term, func() raft.Future { return l.raft.ApplyLog(entry, 0) }, l.control.release)
 	if err != nil {
 		return nil, err
 	}

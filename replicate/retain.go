@@ -20,12 +20,13 @@ const othersInterval = 2 * time.Second
 // releaseRetry is the wait after a failed release.
 const releaseRetry = 5 * time.Second
 
-// retain releases batches, and holds or opens intake, until the term ends.
+// retain writes checkpoints, releases batches, and holds or opens intake, until the term ends.
 func (t *Term) retain() {
 	tick := time.NewTicker(spaceInterval)
 	defer tick.Stop()
 	var lastByTime, lastForOthers, notBefore time.Time
 	for {
+		t.checkpointIfDue()
 		moved := false
 		if !time.Now().Before(notBefore) {
 			byTime := time.Since(lastByTime) >= min(releaseInterval, max(t.lane.limits.Load().Retention/10, spaceInterval))
@@ -155,8 +156,8 @@ func (l *Lane) needed(seq uint64) uint64 {
 			return needed
 		}
 		// The state does not give the open batch's first entry. The end of the last batch is a
-		// safe bound.
-		last := uint64(0)
+		// safe bound, and so is the last cut if no batch is kept.
+		last := l.machine.lastCut
 		for _, b := range st.BatchesBefore(seq+1, 1) {
 			last = b.LastIndex
 		}

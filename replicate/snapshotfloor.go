@@ -53,8 +53,9 @@ func (s *snapshotStore) indexes() []uint64 {
 }
 
 // prune deletes the snapshots older than the floor's. It also thins out those between the floor's
-// and the newest, evenly, to the number that keep.Between allows for a log of maxBytes.
-func (s *snapshotStore) prune(maxBytes int64) error {
+// and the newest, evenly, to the number that keep.Between allows for a log of maxBytes. The
+// snapshots of the given checkpoints are not thinned out.
+func (s *snapshotStore) prune(maxBytes int64, checkpoints []uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var size int64
@@ -64,6 +65,9 @@ func (s *snapshotStore) prune(maxBytes int64) error {
 	indexes := s.indexes()
 	var errs []error
 	for _, i := range keep.Superfluous(indexes, s.floor, keep.Between(len(indexes), size, maxBytes)) {
+		if indexes[i] >= s.floor && slices.Contains(checkpoints, indexes[i]) {
+			continue
+		}
 		done := s.atDisk()
 		err := os.Remove(s.list[i].Path)
 		done()

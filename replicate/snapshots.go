@@ -62,6 +62,19 @@ func (s *snapshotStore) newest() (lanefile.Snapshot, bool) {
 	return *s.list[0], true
 }
 
+// configurationAt returns Raft's configuration in the snapshot at index, and the index of that
+// configuration. The configuration is empty if there is no such snapshot.
+func (s *snapshotStore) configurationAt(index uint64) (raft.Configuration, uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, info := range s.list {
+		if info.Meta.Index == index {
+			return info.Meta.Configuration, info.Meta.ConfigurationIndex
+		}
+	}
+	return raft.Configuration{}, 0
+}
+
 // Create implements raft.SnapshotStore.
 func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration, configurationIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	if version != raft.SnapshotVersionMax {

@@ -41,6 +41,8 @@ type Term struct {
 	blockGate      sync.Mutex
 	redrivesAreCut bool
 
+	// checkpointTriedAt is when retain last proposed a checkpoint, in Unix milliseconds.
+	checkpointTriedAt int64
 	// warnedAhead is set once correctLogTime has warned that it must wait for an upgrade.
 	warnedAhead atomic.Bool
 	// fingerprints is set once all nodes are known to read blocks with fingerprints.

@@ -3,7 +3,7 @@
 //
 //   - nodes that crash, lose their disks and restart;
 //   - a network that partitions and drops messages;
-//   - elections, snapshots and membership changes;
+//   - elections, snapshots, checkpoints and membership changes;
 //   - a Kafka cluster that expires records, holds unclean leader elections and recreates topics;
 //   - sinks that refuse records or are restored from an earlier backup;
 //   - dead letters and redriven records, in runs with an odd seed;

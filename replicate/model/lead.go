@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"forebay/internal/base/checkpoint"
 	"forebay/internal/record"
 	"forebay/replicate/keep"
 	"forebay/replicate/state"
@@ -318,6 +319,9 @@ func (n *node) retain() {
 	usage := keep.Usage{Bytes: int64(len(n.log)), Batches: n.st.Kept(n.st.LastSeq())}
 	due := max(keep.DueByRoom(view, limits, usage), keep.DueByTime(view, 20_000_000_000, n.clock()))
 	l.held = keep.HeldBy(l.held, limits, usage.After(view, due))
+	if n.w.withCheckpoints && n.w.chance(4) {
+		n.propose(state.Encode(state.Set{Key: checkpoint.Key, Value: checkpoint.History{At: n.clock()}.String()}), nil, nil)
+	}
 	n.copyParked(due)
 	if due > 0 {
 		n.propose(state.Encode(state.Release{Term: l.term, Seq: due, At: n.clock()}), nil, nil)
@@ -329,7 +333,8 @@ func (n *node) copyParked(due uint64) {
 	if n.w.chance(8) && len(n.st.ToCopy(0, n.lead.below, 1)) == 0 {
 		n.lead.below = n.applied
 	}
-	for _, ref := range n.st.ToCopy(due, n.lead.below, 3) {
+	pinning := min(n.st.NeededAfter(n.st.Released()), n.checkpoints().Newest())
+	for _, ref := range n.st.ToCopy(due, max(n.lead.below, pinning), 3) {
 		block, err := ref.Block(n.fetch)
 		if err != nil {
 			n.w.fail("node %d cannot read parked record %d: %v", n.at, ref.ID, err)

@@ -3,6 +3,7 @@ package model
 import (
 	"slices"
 
+	"forebay/internal/base/checkpoint"
 	"forebay/replicate/keep"
 	"forebay/replicate/state"
 )
@@ -21,6 +22,11 @@ func (n *node) indexes() []uint64 {
 		out = append(out, s.index)
 	}
 	return out
+}
+
+func (n *node) checkpoints() checkpoint.History {
+	value, _ := n.st.Value(checkpoint.Key)
+	return checkpoint.Parse(value)
 }
 
 // snapshot takes a snapshot and compacts.
@@ -111,6 +117,14 @@ func (n *node) apply(most int) {
 		if n.lead != nil {
 			n.lead.outcome(n.applied, e.term, out)
 		}
+		if n.checkpoints().Newest() != n.applied {
+			continue
+		}
+		if !n.w.faultFree && n.w.chance(20) {
+			n.crash() // the checkpoint is applied, and its snapshot is not durable yet
+			return
+		}
+		n.snapshot()
 	}
 	if n.w.chance(4) {
 		n.compact() // the floor moves with applied entries, not with snapshots

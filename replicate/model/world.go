@@ -92,6 +92,8 @@ type World struct {
 	originals   map[int32]int32
 	// withRuns lets the sinks gather.
 	withRuns bool
+	// withCheckpoints lets the leaders write checkpoints.
+	withCheckpoints bool
 	// posts is nil in a run without an HTTP receiver.
 	posts *posts
 }
@@ -146,6 +148,7 @@ func newWorld(seed uint64, mistake Mistake) *World {
 		withLetters: mistake == None && seed%2 == 1, letters: map[letterKey]int32{}, originals: map[int32]int32{},
 	}
 	w.withRuns = (mistake == None && seed%5 == 3) || mistake == GathersAtOnce
+	w.withCheckpoints = mistake == None && (seed%7 == 1 || seed%7 == 4 || seed%7 == 5)
 	w.oracle.reset()
 	w.source = newSource(w)
 	if mistake == None && seed%4 >= 2 {

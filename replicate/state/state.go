@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 
+	"forebay/internal/base/checkpoint"
 	"forebay/internal/record"
 )
 
@@ -189,6 +190,10 @@ func (s *State) applySet(e Set) error {
 	}
 	if _, known := s.values[e.Key]; !known && len(s.values) >= maxValues {
 		return refused("too many values: the lane already stores %d", len(s.values))
+	}
+	if e.Key == checkpoint.Key {
+		s.applyCheckpoint(e)
+		return nil
 	}
 	s.values[e.Key] = e.Value
 	return nil

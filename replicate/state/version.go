@@ -85,6 +85,9 @@ func Since(data []byte) Version {
 	if len(data) == 0 {
 		return First
 	}
+	if isCheckpoint(data) {
+		return v07
+	}
 	if record.HasFingerprints(data) {
 		return v04
 	}

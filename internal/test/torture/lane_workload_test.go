@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"forebay/internal/base/checkpoint"
 	"forebay/internal/record"
 	"forebay/replicate"
 	"forebay/wal"
@@ -44,6 +45,16 @@ type laneClaim struct {
 	Sinks, Bases bool `json:",omitempty"`
 }
 
+// clockFor returns the clock of a lane. With a retention that is short enough for releases, the clock
+// runs so fast that a checkpoint is due about twice a second.
+func clockFor(retention time.Duration) func() time.Time {
+	if retention >= checkpoint.MinInterval {
+		return time.Now
+	}
+	start := time.Now()
+	return func() time.Time { return start.Add(20 * time.Since(start)) }
+}
+
 // openLane opens the lane in dir. retention is how long delivered batches stay.
 func openLane(dir string, retention time.Duration, lost func(error)) (*wal.Log, *replicate.Lane, error) {
 	newest, err := replicate.NewestSnapshot(dir)
@@ -60,6 +71,7 @@ func openLane(dir string, retention time.Duration, lost func(error)) (*wal.Log, 
 	lane, err := replicate.Open(replicate.Config{
 		NodeID: "n1", Gateway: gateway, Lanes: 1, Dir: dir, Store: log, Lost: lost, Logger: quiet(),
 		SnapshotEntries: 20, Retention: retention, ElectionTimeout: 10 * time.Millisecond, ParkedMaxBytes: 1 << 20,
+		Clock: clockFor(retention),
 	})
 	if err != nil {
 		return nil, nil, errors.Join(err, log.Close())
@@ -204,7 +216,26 @@ func laneWorkload(dir string, seed uint64, said *claims) error {
 			return err
 		}
 	}
-	return w.l.end()
+	return errors.Join(w.checkpoint(), w.l.end())
+}
+
+// checkpoint waits for a checkpoint that follows a new block, and for its snapshot.
+func (w *laneWork) checkpoint() error {
+	before := w.l.AppliedIndex()
+	if err := errors.Join(w.append(), w.said.say(laneClaim{Phase: "checkpoint"})); err != nil {
+		return err
+	}
+	for {
+		changed := w.l.Changed()
+		if value, _ := w.l.Value(checkpoint.Key); checkpoint.Parse(value).Newest() > before {
+			return w.l.term.Verify(w.l.ctx) // its barrier is applied after the snapshot
+		}
+		select {
+		case <-changed:
+		case <-w.l.ctx.Done():
+			return fmt.Errorf("no checkpoint after entry %d: %w", before, w.l.ctx.Err())
+		}
+	}
 }
 
 func (w *laneWork) opened() (err error) {
@@ -303,7 +334,7 @@ func (w *laneWork) housekeeping() error {
 			return fmt.Errorf("batch %d is not released: %w", w.dones, w.l.ctx.Err())
 		}
 	}
-	// One round of the lane's housekeeping handles whatever is due now.
+	// One round of the lane's housekeeping handles whatever is due now, including a checkpoint.
 	select {
 	case <-time.After(600 * time.Millisecond):
 	case <-w.l.ctx.Done():
