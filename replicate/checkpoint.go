@@ -26,6 +26,8 @@ type checkpoints struct {
 	outdated atomic.Bool
 	// grace names the checkpoint that was applied last.
 	grace atomic.Pointer[gracePeriod]
+	// unsaved is the newest snapshot of a checkpoint that could not be written, or nil.
+	unsaved atomic.Pointer[checkpointSnapshot]
 	// configuration is Raft's configuration as of the last applied entry, and configuredAt is its
 	// index. Only the goroutine that applies entries uses them.
 	configuration raft.Configuration
@@ -66,40 +68,61 @@ func (c *checkpoints) holdBack(floor uint64) uint64 {
 	return floor
 }
 
-// snapshotAt durably stores the state at a checkpoint that was just applied. Raft cannot take this
+// checkpointSnapshot is the state at a checkpoint, with what Raft would add to it.
+type checkpointSnapshot struct {
+	machineSnapshot
+	index, term   uint64
+	configuration raft.Configuration
+	configuredAt  uint64
+}
+
+// snapshotAt stores the state at a checkpoint that was just applied. Raft cannot take this
 // snapshot, because further entries would be applied before it did.
-func (m *machine) snapshotAt(l *raft.Log) error {
+func (m *machine) snapshotAt(l *raft.Log) {
 	m.mu.RLock()
-	snapshot, broken := machineSnapshot{lanefile.NewPayload(m.st), m.snapshots.installCount()}, m.broken
+	payload, broken := machineSnapshot{lanefile.NewPayload(m.st), m.snapshots.installCount()}, m.broken
 	m.mu.RUnlock()
-	if broken != nil {
-		return broken
+	s := &checkpointSnapshot{payload, l.Index, l.Term, m.checkpoints.configuration, m.checkpoints.configuredAt}
+	if broken == nil && !m.saveCheckpoint(s) {
+		m.checkpoints.unsaved.Store(s)
 	}
-	if len(m.checkpoints.configuration.Servers) == 0 {
+}
+
+// retryCheckpoint stores a snapshot that snapshotAt could not. It returns false if it fails again.
+func (m *machine) retryCheckpoint() bool {
+	s := m.checkpoints.unsaved.Load()
+	if s != nil && !m.saveCheckpoint(s) {
+		return false
+	}
+	m.checkpoints.unsaved.CompareAndSwap(s, nil)
+	return true
+}
+
+// saveCheckpoint makes a checkpoint's snapshot durable. It logs a failure, and then returns false.
+func (m *machine) saveCheckpoint(s *checkpointSnapshot) bool {
+	err := s.save(m.snapshots)
+	if err == nil || errors.Is(err, errSuperseded) {
+		m.metrics.snapshots.WithLabelValues("ok").Inc()
+		return true
+	}
+	m.metrics.snapshots.WithLabelValues("error").Inc()
+	m.snapshots.logger.Error("failed to take a snapshot at a checkpoint; retrying, and released records stay on this disk meanwhile",
+		"index", s.index, "error", err, "retry_in", snapshotRetry)
+	return false
+}
+
+func (s *checkpointSnapshot) save(store *snapshotStore) error {
+	if len(s.configuration.Servers) == 0 {
 		return errors.New("the lane's members are not known")
 	}
-	sink, err := m.snapshots.Create(raft.SnapshotVersionMax, l.Index, l.Term, m.checkpoints.configuration, m.checkpoints.configuredAt, nil)
+	sink, err := store.Create(raft.SnapshotVersionMax, s.index, s.term, s.configuration, s.configuredAt, nil)
 	if err != nil {
 		return err
 	}
-	if err := snapshot.Persist(sink); err != nil {
+	if err := s.Persist(sink); err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
 	return sink.Close()
-}
-
-// completeCheckpoint takes the snapshot of a checkpoint. If that fails, it makes an ordinary
-// snapshot due, which housekeep retries until it succeeds.
-func (m *machine) completeCheckpoint(l *raft.Log) {
-	err := m.snapshotAt(l)
-	if err == nil {
-		m.metrics.snapshots.WithLabelValues("ok").Inc()
-		return
-	}
-	m.metrics.snapshots.WithLabelValues("error").Inc()
-	m.snapshots.logger.Error("failed to take a snapshot at a checkpoint; retrying, but released records may stay on this disk "+
-		"longer than wal.retention allows", "index", l.Index, "error", err)
-	m.entries.Add(m.snapshotEntries)
 }
 
 // checkpointHistory returns the newest checkpoints. Before the first one, its time is that of the
@@ -135,6 +158,11 @@ func (t *Term) checkpointIfDue() {
 	t.checkpointTriedAt = now
 	set := state.Set{Key: checkpoint.Key, Value: checkpoint.History{At: now}.String()}
 	_, err := t.lane.proposeLog(t.ctx, t.ctx, raft.Log{Data: state.Encode(set), Extensions: []byte(checkpoint.Extension)})
+	if err == nil {
+		// Without this barrier, a follower that installs the snapshot of an idle lane would be left
+		// with an empty log, and would not count as caught up.
+		err = t.Verify(t.ctx)
+	}
 	switch {
 	case err == nil, errors.Is(err, state.ErrTooNew), errors.Is(err, raft.ErrLeadershipTransferInProgress):
 	case errors.Is(err, record.ErrLeadLost):

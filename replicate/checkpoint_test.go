@@ -224,7 +224,7 @@ func TestTheLastRecordLeavesTheDisk(t *testing.T) {
 		a.wantGone("secret")
 		a.wantIdle()
 
-		a.restartAll() // from a log that holds only a checkpoint
+		a.restartAll() // from a log that begins with its last checkpoint
 		a.deliver("later")
 		a.wantKept("later")
 	})
@@ -325,6 +325,22 @@ func TestAReturningNodeDeletesWhatExpiredMeanwhile(t *testing.T) {
 	}
 }
 
+// A node is ready only once its log reaches as far as the leader's.
+func TestAFollowerOfAnIdleLaneReachesTheEndOfTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newAging(t, 3, nil)
+		id := a.follower()
+		a.nodes[id].stop()
+		a.deliver("secret")
+		time.Sleep(2 * agingBound)
+		a.start(id)
+		time.Sleep(30 * time.Second)
+		if l := a.nodes[id]; l.snapshots.installCount() != 1 || l.Status().Last != a.lead.Status().Last {
+			t.Errorf("after %d snapshots, the follower has %+v, and the leader %+v", l.snapshots.installCount(), l.Status(), a.lead.Status())
+		}
+	})
+}
+
 func TestCheckpointSnapshotsAreEqualOnAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newAging(t, 3, nil)
@@ -395,7 +411,7 @@ func TestNoCheckpointWhileANodeRunsAnOlderVersion(t *testing.T) {
 	})
 }
 
-func TestAFailedSnapshotOfACheckpointIsMadeUpFor(t *testing.T) {
+func TestAFailedSnapshotOfACheckpointIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := newAging(t, 1, nil)
 		dir := a.lead.snapshots.dir

@@ -29,6 +29,9 @@ func (l *Lane) housekeep() {
 		case <-l.wake:
 		case <-tick.C:
 		}
+		if time.Now().After(notBefore) && !l.machine.retryCheckpoint() {
+			notBefore = time.Now().Add(snapshotRetry)
+		}
 		if l.snapshotDue() && time.Now().After(notBefore) {
 			if err := l.snapshot(); err != nil {
 				notBefore = time.Now().Add(snapshotRetry)

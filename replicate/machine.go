@@ -78,7 +78,7 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 		return m.applyAll(logs)
 	}
 	out := m.applyAll(logs[:at+1])
-	m.completeCheckpoint(logs[at])
+	m.snapshotAt(logs[at])
 	if rest := logs[at+1:]; len(rest) > 0 {
 		out = append(out, m.ApplyBatch(rest)...)
 	}
