@@ -66,8 +66,16 @@ func (c *candidates) hasPath(plain string) bool {
 // isInside reports whether a location is in one of the table's folders, both as it is written and
 // as a plain path.
 func (c *candidates) isInside(location string) bool {
-	begins := func(folder string) bool { return strings.HasPrefix(location, folder) }
+	begins := func(folder string) bool { return strings.HasPrefix(hadoopSpelling(location), hadoopSpelling(folder)) }
 	return slices.ContainsFunc(c.folders, begins) && c.hasPath(plainPath(location))
+}
+
+// hadoopSpelling writes a local URL with one slash, as Spark does in the files that it adds to a table.
+func hadoopSpelling(location string) string {
+	if local, ok := strings.CutPrefix(location, "file:///"); ok {
+		return "file:/" + local
+	}
+	return location
 }
 
 func (c *candidates) all(yield func(location string) bool) {

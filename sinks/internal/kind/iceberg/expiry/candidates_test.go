@@ -31,3 +31,17 @@ func TestFilesAreComparedByTheirWholePaths(t *testing.T) {
 		}
 	}
 }
+
+func TestBothSpellingsOfALocalFolderAreInside(t *testing.T) {
+	for _, table := range []string{"file:///w/t", "file:/w/t"} {
+		c := (&sweeper{now: &state.View{Metadata: &catalog.Metadata{Location: table}}}).newCandidates()
+		for location, want := range map[string]bool{
+			"file:///w/t/metadata/m0.avro": true, "file:/w/t/metadata/m0.avro": true,
+			"file://host/w/t/metadata/m0.avro": false, "s3://b/w/t/metadata/m0.avro": false, "file:/w/other/metadata/m0.avro": false,
+		} {
+			if c.isInside(location) != want {
+				t.Errorf("%s is inside %s: got %v", location, table, !want)
+			}
+		}
+	}
+}
