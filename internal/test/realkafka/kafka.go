@@ -154,17 +154,22 @@ func (c *Cluster) Boot(i int) {
 // Tool runs one of Kafka's tools, such as org.apache.kafka.tools.ProducerPerformance. It returns
 // the tool's output.
 func (c *Cluster) Tool(ctx context.Context, class string, args ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, "java", append([]string{
-		"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m",
-		"-Dlog4j2.configurationFile=" + filepath.Join(c.jars, "log4j2.properties"),
-		"-cp", filepath.Join(c.jars, "lib", "*"), toolClass(class),
-	}, args...)...)
+	cmd := exec.CommandContext(ctx, "java", append(c.ToolOptions(class), args...)...)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Run(); err != nil {
 		return out.String(), fmt.Errorf("%s: %w\n%s", class, err, out.String())
 	}
 	return out.String(), nil
+}
+
+// ToolOptions returns the arguments with which java runs one of Kafka's tools.
+func (c *Cluster) ToolOptions(class string) []string {
+	return []string{
+		"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m",
+		"-Dlog4j2.configurationFile=" + filepath.Join(c.jars, "log4j2.properties"),
+		"-cp", filepath.Join(c.jars, "lib", "*"), toolClass(class),
+	}
 }
 
 func (c *Cluster) addresses(listener int) []string {
