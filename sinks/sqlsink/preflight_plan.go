@@ -11,14 +11,9 @@ import (
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/planning"
+	"forebay/sinks/sqlsink/internal/reader"
 	"forebay/sinks/sqlsink/internal/sqlmodel"
 )
-
-// tableLister is an optional interface of a [TableReader].
-type tableLister interface {
-	// TableNames lists the tables and views, as values for [Target.Table].
-	TableNames(ctx context.Context) ([]string, error)
-}
 
 // Plan implements [preflight.Checker].
 func (s ServerSink) Plan(ctx context.Context, sample preflight.Sample, into *preflight.SinkPlan) error {
@@ -31,6 +26,12 @@ func (s ServerSink) Plan(ctx context.Context, sample preflight.Sample, into *pre
 // PlanBy reports which tables and columns a batch of sampled records would create or change. It
 // obtains its connection from access.
 func (s *Sink) PlanBy(ctx context.Context, access TableAccess, sample preflight.Sample, into *preflight.SinkPlan) error {
+	outlines := func(ctx context.Context, topics []string) ([]preflight.Outline, error) {
+		return reader.Outlines(ctx, s.layout, access, topics)
+	}
+	if preflight.AnswerOutlines(ctx, sample, outlines) {
+		return nil
+	}
 	byTable, err := sampleByTable(ctx, s.layout, sample)
 	if err != nil {
 		return err
@@ -43,7 +44,7 @@ func (s *Sink) PlanBy(ctx context.Context, access TableAccess, sample preflight.
 				return err
 			}
 		}
-		if lister, ok := db.(tableLister); ok && slices.Contains(slices.Collect(maps.Values(stored)), nil) {
+		if lister, ok := db.(reader.NameLister); ok && slices.Contains(slices.Collect(maps.Values(stored)), nil) {
 			existing, err = lister.TableNames(ctx)
 		}
 		return err

@@ -127,6 +127,8 @@ type Sample struct {
 	// Topics has Kafka's names of all topics of the sink, including those without records.
 	Topics  []string
 	Records []record.Record
+
+	outlines *outlineRequest
 }
 
 // Batch returns a batch that has only Read.

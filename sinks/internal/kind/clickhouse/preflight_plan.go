@@ -10,6 +10,9 @@ import (
 
 // Plan implements [preflight.Checker].
 func (k *sink) Plan(ctx context.Context, sample preflight.Sample, into *preflight.SinkPlan) error {
+	if preflight.AnswerOutlines(ctx, sample, k.outlines) {
+		return nil
+	}
 	s, err := k.schemas.read(ctx)
 	if err != nil {
 		return judge(err)

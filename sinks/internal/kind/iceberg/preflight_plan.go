@@ -15,6 +15,9 @@ import (
 
 // Plan implements [preflight.Checker].
 func (s *Sink) Plan(ctx context.Context, sample preflight.Sample, into *preflight.SinkPlan) error {
+	if preflight.AnswerOutlines(ctx, sample, s.outlines) {
+		return nil
+	}
 	plan, err := s.planTable(ctx, sample)
 	if err == nil {
 		into.Tables = append(into.Tables, plan)
@@ -46,6 +49,9 @@ func (s *Sink) planTable(ctx context.Context, sample preflight.Sample) (prefligh
 
 // Plan implements [preflight.Checker].
 func (s *TableSet) Plan(ctx context.Context, sample preflight.Sample, into *preflight.SinkPlan) error {
+	if preflight.AnswerOutlines(ctx, sample, s.outlines) {
+		return nil
+	}
 	byTable := map[state.MemberName][]record.Record{}
 	for _, rec := range sample.Records {
 		name, _, err := s.router.route(ctx, &rec)

@@ -13,6 +13,9 @@ import (
 
 // Plan implements [preflight.Checker].
 func (k *sink) Plan(ctx context.Context, sample preflight.Sample, into *preflight.SinkPlan) error {
+	if preflight.AnswerOutlines(ctx, sample, k.outlines) {
+		return nil
+	}
 	byIndex, err := k.sampledFields(ctx, sample)
 	if err != nil {
 		return err
