@@ -58,6 +58,9 @@ func (n *Node) newSetup(snapshot *reload.Snapshot, before *inforce.Setup, kept m
 	s.Destinations = destinations.New(destinations.Config{
 		File: &snapshot.File.Config, Node: n.lanes, Sinks: s, Logger: n.logger, QuickOpenTimeout: n.machine.quickOpen,
 		Added: slices.Sorted(maps.Keys(s.AddedTo)), History: ports{n}.History, FetchBudget: n.fetchBudget,
+		CompareHashKeys: func(ctx context.Context, sink string, settings *config.Sink) error {
+			return n.services.api.Mappings.CompareHashKeys(ctx, sink, settings)
+		},
 	})
 	return s
 }

@@ -70,6 +70,8 @@ type Config struct {
 	// History returns a reader of the Kafka clusters that feed a sink. FetchBudget is the node's.
 	History     func(sink string) *backfill.Kafka
 	FetchBudget *backfill.Budget
+	// CompareHashKeys fails if another node may deliver with a hashKey other than that of the settings.
+	CompareHashKeys func(ctx context.Context, sink string, settings *config.Sink) error
 }
 
 // Registry knows where the sinks of one process write. Call Prepare first. After that, Locate is
@@ -86,6 +88,8 @@ type Registry struct {
 	fetchBudget *backfill.Budget
 	fromFiles   []logState // the lanes of a Review, whose node has none open
 
+	compareHashKeys func(ctx context.Context, sink string, settings *config.Sink) error
+
 	locators map[string]*locator // by sink
 	places   sync.Map            // by sink: the place that Locate found last, a string
 }
@@ -94,7 +98,7 @@ type Registry struct {
 func New(c Config) *Registry {
 	return &Registry{
 		config: c.File, feeders: c.File.Feeders(), node: c.Node, sinks: c.Sinks, logger: c.Logger, quickOpen: c.QuickOpenTimeout, added: c.Added,
-		history: c.History, fetchBudget: c.FetchBudget,
+		history: c.History, fetchBudget: c.FetchBudget, compareHashKeys: c.CompareHashKeys,
 	}
 }
 

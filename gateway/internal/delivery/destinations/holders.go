@@ -40,6 +40,9 @@ type holders struct {
 	Renamed bool `json:"renamed,omitempty"`
 	// Mappings lists the mappings that the sink has used, oldest first.
 	Mappings []Mapped `json:"mappings,omitempty"`
+	// HashKey is the [HashKeyCheck] of the last opening. It is "" if the sink has never had a hashKey.
+	HashKey string `json:"hashKey,omitempty"`
+	writings
 }
 
 // maxHolders bounds Others. The holder with the oldest delivery is dropped first.
@@ -180,6 +183,8 @@ func (cl *claimer) noteHolder(ctx context.Context, name, place string, settings 
 	}
 	h.By, h.Unused, h.Unmarked = who, false, 0
 	if settings != nil && !cl.rewinding {
+		h.adoptRules(settings, known, RewindOf(cl.lane, name).ID)
+		h.noteHashKey(settings)
 		h.noteMapping(settings, known.Cursor, time.Now())
 	}
 	return cl.setHolders(ctx, name, h)

@@ -119,6 +119,11 @@ func WasRenamed(l positions.Values, sink string) bool {
 // MappingChecksum is equal on nodes whose settings give a sink the same values.
 func MappingChecksum(settings *config.Sink) uint32 { return checksumOf(settings) }
 
+// lastUsed reports whether the sink's last opening had the mapping of settings.
+func (h *holders) lastUsed(settings *config.Sink) bool {
+	return len(h.Mappings) > 0 && h.Mappings[len(h.Mappings)-1].Is(settings)
+}
+
 // noteMapping notes that a mapping applies from the cursor on.
 func (h *holders) noteMapping(settings *config.Sink, cursor uint64, now time.Time) {
 	checksum, filter := checksumOf(settings), filterChecksumOf(settings)

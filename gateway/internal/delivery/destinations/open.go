@@ -23,6 +23,9 @@ import (
 func (cl *claimer) opener(name string, settings *config.Sink, first *sinkbuild.Sink, complete func(context.Context) (*sinkbuild.Sink, error)) func(context.Context, record.BatchID) error {
 	where := locator{sink: first}
 	return func(ctx context.Context, next record.BatchID) error {
+		if err := cl.checkHashKey(ctx, name, settings); err != nil {
+			return err
+		}
 		place, err := where.find(ctx)
 		if err != nil {
 			return err

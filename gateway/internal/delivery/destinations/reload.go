@@ -24,6 +24,7 @@ type reloadable struct {
 	now  atomic.Pointer[builtSink]
 
 	unmarked unmarked
+	rules    ruleWatch
 	again    *redelivery
 	history  *backfill.Source
 }
@@ -41,6 +42,7 @@ type builtSink struct {
 // reloadable builds a sink from the settings in force.
 func (cl *claimer) reloadable(name string) (*reloadable, error) {
 	r := &reloadable{cl: cl, name: name, unmarked: unmarked{name: name, lane: cl.lane, set: cl.term.Set}}
+	r.rules.live = r
 	r.again = &redelivery{live: r, feed: NewFeed(cl.led, name, cl.topics(name))}
 	r.history = cl.historyOf(name)
 	r.history.NewKeyCheck = r.newKeyCheck
@@ -117,7 +119,13 @@ func (r *reloadable) open(ctx context.Context, next record.BatchID) error {
 		return err
 	}
 	defer r.saveNotices(ctx)
-	return r.now.Load().open(ctx, next)
+	if err := r.now.Load().open(ctx, next); err != nil {
+		return err
+	}
+	if !sinks.IsProbe(ctx) && !r.cl.rewinding {
+		r.rules.opened(ctx)
+	}
+	return nil
 }
 
 func (r *reloadable) close() error {
@@ -132,14 +140,23 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 		return sinks.Reopen(errors.New("the mapping has changed; reopening the sink"))
 	}
 	now := r.now.Load()
+	// Another lane may have begun to use another key since this one was opened.
+	if err := r.cl.checkHashKey(ctx, r.name, now.settings); err != nil {
+		return err
+	}
 	sink := now.sink
 	if r.cl.storesPositions(r.name, sink) {
 		settle = r.cl.withPositions(r.name, &b, settle)
 	}
 	r.again.annotate(&b)
+	sample := r.rules.observe(&b)
 	// A leader of 0.3 would take the missing marks for a restore.
 	mayOmitMarks := r.cl.exactlyOnce(r.name) && r.cl.allRun(version04)
 	err := r.unmarked.deliver(ctx, sink, b, now.notices.savingFirst(r.unlessStale(settle)), mayOmitMarks)
+	if err == nil {
+		r.rules.examine(ctx, sample)
+		r.rules.compareIfDue(ctx)
+	}
 	r.saveNotices(ctx)
 	var blocked *batcher.BlockedError
 	if _, rejected := r.cl.sinks.Settings(r.name); rejected != nil && errors.As(err, &blocked) {
@@ -186,7 +203,11 @@ func (r *reloadable) Advanced(ctx context.Context, next, oldest record.BatchID) 
 // Watch implements batcher.Watcher.
 func (r *reloadable) Watch(ctx context.Context) error {
 	defer r.saveNotices(ctx)
-	return r.cl.noteFence(ctx, r.name, r.now.Load().sink.Delivery.Watch(ctx))
+	err := r.now.Load().sink.Delivery.Watch(ctx)
+	if err == nil {
+		r.rules.compareIfDue(ctx)
+	}
+	return r.cl.noteFence(ctx, r.name, err)
 }
 
 // saveNotices follows each call to the sink. After a failure, the notices stay in memory, and the
@@ -198,6 +219,9 @@ func (r *reloadable) ListNotices() []notice.Notice { return r.now.Load().notices
 
 // DismissNotices serves `forebay sinks dismiss`.
 func (r *reloadable) DismissNotices(ctx context.Context, codes []notice.Code) ([]notice.Code, error) {
+	if err := r.rules.dismiss(ctx, codes); err != nil {
+		return nil, err
+	}
 	return r.now.Load().notices.dismiss(ctx, codes)
 }
 

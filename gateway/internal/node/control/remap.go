@@ -41,6 +41,7 @@ func (ops *Mappings) Serve() {
 		ops.rereadMapping(ctx, string(call.Request))
 		return nil
 	})
+	hub.Handle(hashKeyKind, ops.writeHashKeyCheck)
 	hub.Handle(checksumKind, func(ctx context.Context, call peer.Call, out io.Writer) error {
 		return ops.writeChecksum(ctx, string(call.Request), out)
 	})
