@@ -240,6 +240,7 @@ sinks:
 	FOREBAY_E2E=1 $(IN_MEMORY) $(RUN_TESTS) -timeout 30m -p 1 -skip '/^fake$$' $(filter-out ./sinks/format,$(WITH_SERVERS))
 	FOREBAY_E2E=1 $(IN_MEMORY) $(RUN_TESTS) -run '^TestOthersRead' ./sinks/format
 	FOREBAY_E2E=1 $(IN_MEMORY) $(RUN_TESTS) -run '^TestRehearsalIn(Postgres|MySQL|MinIO)$$' ./gateway/internal/setup/validate
+	FOREBAY_E2E=1 $(GO) test -count 1 -run '^Test(ARotatedHashKey|MasksAreCompared)/^(Postgres|MariaDB)$$' ./gateway/internal/cli
 
 # $(call subtest,KIND,TEST) also fails if TEST did not run, which Go would pass in silence.
 subtest = out=$$(FOREBAY_E2E=1 $(RUN_TESTS) -v -run '^$(subst /,$$/^,$2)$$' ./sinks/internal/kind/$1) && \
@@ -254,12 +255,14 @@ lake:
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(STORES) ./sinks/internal/kind/iceberg/...
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -run '^TestLake' ./gateway/internal/test/e2e
 	FOREBAY_E2E=1 $(GO) test -count 1 -run '^TestRehearsalInIceberg$$' ./gateway/internal/setup/validate
+	FOREBAY_E2E=1 $(GO) test -count 1 -run '^TestARotatedHashKey/^Iceberg' ./gateway/internal/cli
 
 BULK = ./sinks/internal/kind/webhook ./sinks/internal/kind/opensearch ./sinks/internal/kind/clickhouse
 bulk:
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -p 1 $(BULK)
 	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 30m -run '^TestBulk' ./gateway/internal/test/e2e
 	FOREBAY_E2E=1 $(GO) test -count 1 -run '^TestRehearsalInOpenSearch$$' ./gateway/internal/setup/validate
+	FOREBAY_E2E=1 $(GO) test -count 1 -run '^TestARotatedHashKey/^(ClickHouse|OpenSearch)$$' ./gateway/internal/cli
 
 # `make e2e` skips these tests, for want of FOREBAY_KUBERNETES.
 kubernetes:

@@ -19,27 +19,19 @@ import (
 // historyCheckTimeout bounds the check of all new sinks, which a reload waits for.
 const historyCheckTimeout = 5 * time.Second
 
-// historyWarnings are those of a reload. Only the node that runs it has any, because the copies of
-// the log would give different texts.
+// historyWarnings are those of a reload.
 func (n *Node) historyWarnings(ctx context.Context, next *config.File) (texts []string) {
-	first, err := n.laneAt(0)
-	if err != nil {
-		return nil
-	}
-	lane, lead := first.View()
-	if lead == nil {
+	lanes := n.lanesOfReload()
+	if lanes == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, historyCheckTimeout)
 	defer cancel()
 	now := n.current()
-	check := historyCheck{n: n, file: next}
-	for open := range n.lanes.OpenLanes() {
-		check.lanes = append(check.lanes, open)
-	}
+	check := historyCheck{n: n, file: next, lanes: lanes}
 	for _, name := range slices.Sorted(maps.Keys(next.Sinks)) {
 		former := formerName(now, next, name)
-		_, known := lane.Sink(former)
+		_, known := lanes[0].Sink(former)
 		switch from := next.Sinks[name].Backfill; {
 		case !known:
 			if text := check.warning(ctx, name); text != "" {

@@ -9,6 +9,7 @@ import (
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/cluster/reload"
+	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/gateway/internal/node/control"
@@ -16,6 +17,7 @@ import (
 	"forebay/internal/api"
 	"forebay/internal/base/preflight"
 	"forebay/internal/base/systemd"
+	"forebay/replicate"
 	"forebay/replicate/peer"
 	"forebay/sinks"
 )
@@ -96,13 +98,38 @@ func (p reloadPorts) Read(ctx context.Context) (*reload.Snapshot, error) {
 }
 
 func (p reloadPorts) Warnings(ctx context.Context, next *reload.Snapshot) (texts []string) {
-	history := make(chan []string, 1) // each check may wait for a server
+	history, rules := make(chan []string, 1), make(chan []string, 1) // each check may wait for a server
 	go func() { history <- p.n.historyWarnings(ctx, next.File) }()
+	go func() { rules <- p.n.ruleWarnings(ctx, next.File) }()
 	for _, warning := range validate.WarningsWith(ctx, next.File, &p.n.pools) {
 		texts = append(texts, warning.Text)
 	}
 	now := p.InForce().File
-	return slices.Concat(texts, sinkbuild.ChangedTypes(ctx, now, next.File), <-history, validate.Change{Now: now, Next: next.File}.UnlistedTopics())
+	return slices.Concat(texts, sinkbuild.ChangedTypes(ctx, now, next.File), <-history, <-rules, validate.Change{Now: now, Next: next.File}.UnlistedTopics())
+}
+
+// lanesOfReload returns the open lanes on the node that runs a reload, and nil on the others. Only one
+// node gives the warnings that depend on the log, because its copies would give different texts.
+func (n *Node) lanesOfReload() (open []*replicate.Lane) {
+	first, err := n.laneAt(0)
+	if err != nil {
+		return nil
+	}
+	if _, lead := first.View(); lead == nil {
+		return nil
+	}
+	for lane := range n.lanes.OpenLanes() {
+		open = append(open, lane)
+	}
+	return open
+}
+
+func (n *Node) ruleWarnings(ctx context.Context, next *config.File) []string {
+	lanes, now := n.lanesOfReload(), n.current()
+	if lanes == nil {
+		return nil
+	}
+	return validate.RuleWarnings(ctx, next, lanes, &n.pools, func(name string) string { return formerName(now, next, name) })
 }
 
 func (p reloadPorts) Plan(ctx context.Context, changes []api.KeyChange) (_ *preflight.Plan, warnings []string) {

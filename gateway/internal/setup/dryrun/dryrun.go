@@ -13,7 +13,9 @@ import (
 	"io"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/hiding"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
 )
@@ -79,6 +81,11 @@ func Run(ctx context.Context, c Config) (Counts, error) {
 		err = r.lines(ctx)
 	}
 	c.warnOfRecords(preview.Mapper)
+	var leaks notice.Set
+	hiding.FindLeaks(ctx, new(c.File.Sinks[c.Sink]), r.sampled, &leaks)
+	for _, text := range notice.Texts(leaks.List()) {
+		c.Warn(record.Reveal(text))
+	}
 	return r.Counts, err
 }
 
@@ -98,7 +105,13 @@ type trial struct {
 
 	preview sinks.Preview
 	line    []byte
+	// sampled has copies of the first records, which take sampledBytes.
+	sampled      []record.Record
+	sampledBytes int64
 }
+
+// The bounds of trial.sampled.
+const maxSampled, maxSampledBytes = 1000, 16 << 20
 
 func errHeld(where string, held error) error {
 	return fmt.Errorf("%s: the sink would be unable to continue: %s", where, record.Reveal(cmp.Or(errors.Unwrap(held), held).Error()))
@@ -107,6 +120,9 @@ func errHeld(where string, held error) error {
 // try prints the rows of one record, or the reason why there are none. The reason may quote the
 // record, because the caller can read the records anyway.
 func (r *trial) try(ctx context.Context, where string, rec *record.Record) error {
+	if len(r.sampled) < maxSampled && r.sampledBytes < maxSampledBytes {
+		r.sampled, r.sampledBytes = append(r.sampled, *record.Clone(rec)), r.sampledBytes+rec.Size()
+	}
 	r.line = r.line[:0]
 	if r.Written == 0 {
 		r.line = append(r.line, r.preview.Header...)

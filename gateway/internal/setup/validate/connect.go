@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/base/preflight"
 	"forebay/replicate/state"
@@ -52,7 +53,8 @@ func Connect(ctx context.Context, f *config.File) ([]Finding, preflight.Plan) {
 	if f.Cluster != nil {
 		all.start("cluster", "peers", func(ctx context.Context, report preflight.Report) { checkPeers(ctx, f, report) })
 	}
-	plan := &planner{file: f, positions: sync.OnceValue(func() []state.PartitionPosition { return positionsIn(f.Node.DataDir) })}
+	lanes := sync.OnceValue(func() []*state.State { return statesIn(f.Node.DataDir) })
+	plan := &planner{file: f, positions: sync.OnceValue(func() []state.PartitionPosition { return positionsOf(lanes()) })}
 	var intakes intakes
 	for _, from := range f.Sources() {
 		intakes = append(intakes, startReceiver(all, plan, from))
@@ -67,6 +69,11 @@ func Connect(ctx context.Context, f *config.File) ([]Finding, preflight.Plan) {
 		s := sinkCheck{file: f, name: name, intakes: intakes, pools: pools}
 		all.start("sinks."+name, "destination", s.checkDestination)
 		all.start("sinks."+name, "mapping", s.checkMapping)
+		all.start("sinks."+name, "", func(ctx context.Context, report preflight.Report) {
+			if c, _ := destinations.CompareRules(lanes(), &f.Config, name, name); c.IsNeeded() {
+				s.checkRules(ctx, c, intakes.of(f, name).topics, report)
+			}
+		})
 		all.start("sinks."+name, "", func(ctx context.Context, report preflight.Report) { plan.addSink(ctx, s, report) })
 	}
 	startConnectionLimits(all, f, pools)

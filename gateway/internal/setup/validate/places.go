@@ -94,9 +94,9 @@ func statesIn(dataDir string) []*state.State {
 	return all
 }
 
-// positionsIn returns the next offsets that the log in a data directory has.
-func positionsIn(dataDir string) (all []state.PartitionPosition) {
-	for _, st := range statesIn(dataDir) {
+// positionsOf returns the next offsets that some lanes have.
+func positionsOf(lanes []*state.State) (all []state.PartitionPosition) {
+	for _, st := range lanes {
 		all = append(all, st.Positions()...)
 	}
 	return all

@@ -64,6 +64,7 @@ func (p *planner) addSink(ctx context.Context, s sinkCheck, report preflight.Rep
 		report.About("table %q", w.Table).Warnf("%s", w.Text)
 	}
 	p.setSink(plan)
+	s.warnOfLeaks(ctx, sample, report)
 }
 
 // setSink replaces the sink's earlier plan.
