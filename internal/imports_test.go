@@ -30,11 +30,13 @@ var allowed = map[string][]string{
 	gateway + "node/backpressure": {},
 	gateway + "config":            {"sinks"},
 	delivery + "backfill":         {delivery + "positions", delivery + "sinkstate", "batcher", "internal/api", "receiver", "replicate", "sinks"},
-	delivery + "destinations":     {delivery + "sinkstate", delivery + "backfill", gateway + "config", delivery + "hiding", delivery + "logpoint", delivery + "positions", delivery + "sinkbuild", delivery + "upserts", "batcher", "internal/api", "internal/readback", "replicate", "sinks"},
-	gateway + "test/recoverytest": {"internal/api"},
 	delivery + "hiding":           {gateway + "config", delivery + "sinkbuild", "internal/typed", "sinks"},
+	delivery + "destinations":     {delivery + "deletions", delivery + "expiry", delivery + "sinkstate", delivery + "backfill", gateway + "config", delivery + "hiding", delivery + "logpoint", delivery + "positions", delivery + "sinkbuild", delivery + "upserts", "batcher", "internal/api", "internal/readback", "replicate", "sinks"},
+	gateway + "test/recoverytest": {"internal/api"},
+	delivery + "deletions":        {delivery + "positions", delivery + "sinkstate", "internal/api", "replicate"},
+	delivery + "expiry":           {gateway + "config", delivery + "sinkbuild", "internal/typed", "sinks"},
 	delivery + "sinkstate":        {"replicate"},
-	delivery + "upserts":          {"internal/readback"},
+	delivery + "upserts":          {delivery + "expiry", "internal/readback"},
 	gateway + "node/drain":        {cluster + "forward", "batcher", "internal/api", "replicate"},
 	setup + "dryrun":              {gateway + "config", recovery + "waltool", delivery + "hiding", delivery + "sinkbuild", "internal/typed", storage + "datadir", "sinks"},
 	server + "listen":             {storage + "datadir"},
@@ -46,11 +48,11 @@ var allowed = map[string][]string{
 	server + "httpingest":         {server + "admin", gateway + "config", server + "listen", gateway + "config/resources", "internal/api", "receiver", "replicate"},
 	gateway + "config/resources":  {gateway + "config", storage + "datadir", "replicate", "sinks"},
 	recovery + "redrive": {
-		delivery + "backfill", gateway + "config", delivery + "destinations", delivery + "positions", delivery + "sinkbuild", delivery + "sinkstate",
+		delivery + "deletions", delivery + "backfill", gateway + "config", delivery + "destinations", delivery + "positions", delivery + "sinkbuild", delivery + "sinkstate",
 		"internal/api", "internal/readback", "replicate",
 	},
 	recovery + "rewind": {
-		"receiver", cluster + "forward", delivery + "backfill", gateway + "config", delivery + "destinations", delivery + "logpoint", delivery + "positions",
+		delivery + "deletions", delivery + "expiry", "receiver", cluster + "forward", delivery + "backfill", gateway + "config", delivery + "destinations", delivery + "logpoint", delivery + "positions",
 		delivery + "sinkbuild", delivery + "upserts", "internal/api", "internal/readback", "internal/typed", "replicate", "sinks",
 	},
 	setup + "connect":      {gateway + "config", setup + "tomldoc", setup + "topicsample", "internal/typed", "sinks"},
@@ -64,15 +66,15 @@ var allowed = map[string][]string{
 		gateway + "config", recovery + "waltool", inspect + "support", "internal/api", storage + "datadir",
 	},
 	inspect + "recordview": {
-		delivery + "backfill", cluster + "forward", gateway + "config", delivery + "destinations", delivery + "positions", delivery + "sinkbuild",
+		delivery + "deletions", delivery + "backfill", cluster + "forward", gateway + "config", delivery + "destinations", delivery + "positions", delivery + "sinkbuild",
 		"internal/api", "replicate", "sinks",
 	},
 	recovery + "audit": {
-		gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "positions",
+		delivery + "deletions", delivery + "expiry", gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "positions",
 		delivery + "backfill", delivery + "sinkbuild", "internal/api", "internal/readback", "receiver", "replicate", "sinks",
 	},
 	recovery + "audit/continuous": {
-		recovery + "audit", gateway + "config", delivery + "backfill", delivery + "destinations", delivery + "positions",
+		delivery + "deletions", recovery + "audit", gateway + "config", delivery + "backfill", delivery + "destinations", delivery + "positions",
 		delivery + "sinkbuild", "internal/api", "replicate", "sinks",
 	},
 	recovery + "waltool": {
@@ -80,12 +82,12 @@ var allowed = map[string][]string{
 		storage + "repair/stopped", "replicate",
 	},
 	recovery + "adopt": {
-		delivery + "backfill", cluster + "membership", gateway + "config", delivery + "destinations", recovery + "waltool", delivery + "positions",
+		delivery + "deletions", delivery + "backfill", cluster + "membership", gateway + "config", delivery + "destinations", recovery + "waltool", delivery + "positions",
 		delivery + "sinkbuild", delivery + "sinkstate", "internal/api", "internal/readback", storage + "datadir", storage + "repair/stopped",
 		"receiver", "replicate", "sinks",
 	},
 	recovery + "replay": {
-		gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "topicinfo",
+		delivery + "deletions", delivery + "expiry", gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "topicinfo",
 		delivery + "positions", delivery + "sinkbuild", "internal/api", storage + "datadir", "receiver", "sinks",
 	},
 	setup + "validate": {

@@ -45,6 +45,8 @@ const (
 	Tombstones
 	// Discarded has the offsets below which an operator has discarded parked records.
 	Discarded
+	// Deletions has the records whose rows an operator has deleted on purpose.
+	Deletions
 )
 
 // table declares every value. The keys are stored, so they must never change. The removal of a sink
@@ -63,6 +65,7 @@ var table = [...]declaration{
 	Fenced:          {key: "fenced", layout: onePerLane, onRename: copied},
 	Tombstones:      {key: "tombstones", layout: onePerSink, onRename: copied},
 	Discarded:       {key: "discarded", layout: onePerSink, onRename: copied},
+	Deletions:       {key: "deleted", layout: inPieces, onRename: copied},
 }
 
 type declaration struct {
@@ -123,7 +126,8 @@ func (v Value) Key(sink string) string {
 	return table[v].key + "/" + sink
 }
 
-func (v Value) pieceKey(sink string, piece int) string {
+// PieceKey returns the key of one piece of a value.
+func (v Value) PieceKey(sink string, piece int) string {
 	return fmt.Sprintf("%s/%d", v.Key(sink), piece)
 }
 
@@ -136,7 +140,7 @@ func (v Value) storedKeys(log Log, sink string) (keys []string) {
 		return nil
 	}
 	for {
-		key := v.pieceKey(sink, len(keys))
+		key := v.PieceKey(sink, len(keys))
 		if _, found := log.Value(key); !found {
 			return keys
 		}
@@ -148,12 +152,8 @@ func (v Value) storedKeys(log Log, sink string) (keys []string) {
 func (v Value) Of(log Log, sink string) (text string, found bool) {
 	switch table[v].layout {
 	case inPieces:
-		var whole strings.Builder
-		for _, key := range v.storedKeys(log, sink) {
-			piece, _ := log.Value(key)
-			whole.WriteString(piece)
-		}
-		return whole.String(), whole.Len() > 0
+		text = strings.Join(v.Pieces(log, sink), "")
+		return text, text != ""
 	case onePerLane:
 		if named, _ := log.Value(v.Key(sink)); named != sink {
 			return "", false
@@ -162,12 +162,21 @@ func (v Value) Of(log Log, sink string) (text string, found bool) {
 	return log.Value(v.Key(sink))
 }
 
+// Pieces reads each key of a sink's value.
+func (v Value) Pieces(log Log, sink string) (pieces []string) {
+	for _, key := range v.storedKeys(log, sink) {
+		piece, _ := log.Value(key)
+		pieces = append(pieces, piece)
+	}
+	return pieces
+}
+
 // Entries returns the log entries that store a value which the sink does not have yet.
 func (v Value) Entries(sink, text string) (entries []state.Set) {
 	switch table[v].layout {
 	case inPieces:
 		for piece := range slices.Chunk([]byte(text), state.MaxValue) {
-			entries = append(entries, state.Set{Key: v.pieceKey(sink, len(entries)), Value: string(piece)})
+			entries = append(entries, state.Set{Key: v.PieceKey(sink, len(entries)), Value: string(piece)})
 		}
 		return entries
 	case onePerLane:
@@ -211,15 +220,25 @@ func RenameWaitsFor(log Log, sink string) string {
 // Inherit copies the values that follow a renamed sink. It can be repeated after a crash.
 func Inherit(ctx context.Context, term Term, oldName, newName string) error {
 	for v := range Value(len(table)) {
-		text, found := v.Of(term, oldName)
-		if !found || table[v].onRename != copied {
+		if table[v].onRename != copied {
 			continue
 		}
-		for _, entry := range v.Entries(newName, text) {
+		for _, entry := range v.copies(term, oldName, newName) {
 			if err := term.Set(ctx, entry.Key, entry.Value); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// copies keeps the boundaries between pieces, because each piece of some values is a document of its own.
+func (v Value) copies(log Log, oldName, newName string) (entries []state.Set) {
+	for i, piece := range v.Pieces(log, oldName) {
+		if table[v].layout != inPieces {
+			return v.Entries(newName, piece)
+		}
+		entries = append(entries, state.Set{Key: v.PieceKey(newName, i), Value: piece})
+	}
+	return entries
 }
