@@ -40,6 +40,11 @@ type Sink struct {
 	// Acknowledge lists the codes of warnings that the operator accepts for this sink. The status still
 	// shows those warnings, but not as problems.
 	Acknowledge []string `toml:"acknowledge,omitempty" since:"0.7"`
+	// ExpiresAfter declares that something else removes the sink's rows or files at this age. The audit
+	// then ignores older records, and repairs do not redeliver them. Forebay itself deletes nothing.
+	ExpiresAfter Duration `toml:"expiresAfter,omitempty" since:"0.7"`
+	// ExpiresBy names the column whose time determines that age. The default is the record's timestamp.
+	ExpiresBy string `toml:"expiresBy,omitempty" since:"0.7"`
 	// Gather is nil unless the file or the kind asks for it. See Gathering.
 	Gather *Gather `toml:"gather" since:"0.4"`
 	// CatchUp says whether a sink that is behind gets the waiting batches in runs or as single
@@ -253,6 +258,7 @@ func (s Sink) validateCommonKeys(report Report) {
 	setting.Within(report, "backoff.initial", s.Backoff.Initial, Duration(time.Millisecond), s.Backoff.Max, "1ms", "backoff.max")
 	setting.Within(report, "backoff.max", s.Backoff.Max, Duration(10*time.Millisecond), Duration(time.Hour), "10ms", "1h")
 	s.validateAcknowledge(report)
+	s.validateExpiry(report)
 }
 
 // validateShared refuses exactly-once in a cluster if each node has a destination of its own.
