@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"forebay/gateway/internal/delivery/deletions"
 	"forebay/internal/record"
 	"forebay/internal/selection"
 	"forebay/replicate"
@@ -18,7 +19,8 @@ type Feed struct {
 	lane *replicate.Lane
 	sink string
 	// topics apply if the log has recorded none.
-	topics []string
+	topics  []string
+	deleted deletions.Follower
 
 	mu sync.Mutex
 	// redriven has the last batch that carries each redriven record. parcels has the indexes
@@ -29,7 +31,10 @@ type Feed struct {
 
 // NewFeed reads nothing yet. topics are the sink's [ConfiguredTopics].
 func NewFeed(lane *replicate.Lane, sink string, topics []string) *Feed {
-	return &Feed{lane: lane, sink: sink, topics: topics, redriven: map[record.RecordID]uint64{}, parcels: map[uint64]bool{}}
+	return &Feed{
+		lane: lane, sink: sink, topics: topics, deleted: deletions.Follower{Log: lane, Sink: sink},
+		redriven: map[record.RecordID]uint64{}, parcels: map[uint64]bool{},
+	}
 }
 
 // Retriable lists the refused records of a batch, without those that a redrive has put into a later
@@ -58,10 +63,15 @@ func (f *Feed) Retriable(ctx context.Context, seq uint64) ([]record.RecordID, er
 	return slices.DeleteFunc(refused, func(id record.RecordID) bool { return f.redriven[id] > seq }), nil
 }
 
-// Read streams a batch as the batcher would deliver it again. A record that the sink has refused is
+// Read streams a batch as the batcher would deliver it again, without the records whose rows were
+// deleted on purpose. A record that the sink has refused is
 // included, and marked as refused, only if withRefused is set and the record is retriable.
 func (f *Feed) Read(ctx context.Context, seq uint64, withRefused bool, fn func(selection.Item) error) error {
 	rules, err := SelectionRules(f.lane, f.sink, f.topics)
+	if err != nil {
+		return err
+	}
+	deleted, err := f.deleted.List()
 	if err != nil {
 		return err
 	}
@@ -75,7 +85,7 @@ func (f *Feed) Read(ctx context.Context, seq uint64, withRefused bool, fn func(s
 	isRetried := setOf(retried)
 	selected := rules.At(seq).WithRefusals(func(id record.RecordID) bool { return refused[id] })
 	return selected.Read(ctx, f.lane, func(item selection.Item) error {
-		if item.Refused && !isRetried[record.IDOf(item.Record)] {
+		if deleted.Has(item.Record) || (item.Refused && !isRetried[record.IDOf(item.Record)]) {
 			return nil
 		}
 		return fn(item)

@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/deletions"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/record"
 )
@@ -13,6 +14,8 @@ import (
 type KafkaFeed struct {
 	Kafka     *backfill.Kafka
 	Omissions backfill.Omissions
+	// Deleted has further records to omit. It may be nil.
+	Deleted *deletions.List
 }
 
 // Ranges yields a partition's offsets from `from` on and below `until`, without the log's gaps.
@@ -53,7 +56,7 @@ func (f KafkaFeed) Read(ctx context.Context, from, until positions.Offsets, fn f
 func (f KafkaFeed) readRange(ctx context.Context, r record.Range, fn func(*record.Record) error) (err error) {
 	for err == nil && r.First <= r.Last {
 		r.First, err = f.Kafka.ReadNext(ctx, r, func(rec *record.Record) error {
-			if f.Omissions.Parked(rec) {
+			if f.Omissions.Parked(rec) || f.Deleted.Has(rec) {
 				return nil
 			}
 			return fn(rec)

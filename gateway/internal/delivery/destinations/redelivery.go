@@ -6,11 +6,13 @@ import (
 	"sync/atomic"
 
 	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/expiry"
 	"forebay/gateway/internal/delivery/upserts"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/internal/record/provenance"
 	"forebay/internal/selection"
+	"forebay/sinks"
 )
 
 // redelivery is the batcher.Rewind of one sink.
@@ -19,6 +21,10 @@ type redelivery struct {
 	feed *Feed
 	// plan is nil unless an upsert gets batches again. It lasts until the sink is closed.
 	plan atomic.Pointer[upserts.Plan]
+	// hasNoKeys is true once the preparation has found that the sink needs no plan.
+	hasNoKeys atomic.Bool
+	// clock is nil until a delivery without a plan has to omit expired records.
+	clock atomic.Pointer[sharedClock]
 }
 
 func (d *redelivery) rewind() Rewind { return RewindOf(d.feed.lane, d.feed.sink) }
@@ -64,49 +70,67 @@ func (d *redelivery) Protects(seq uint64) bool {
 
 // Preparation implements batcher.Rewind.
 func (d *redelivery) Preparation(cursor uint64) func(context.Context) error {
-	table := d.live.now.Load().sink.Repair.Table
-	if table == nil || table.Mode() != readback.Replaces || d.plan.Load() != nil || !d.repeats(cursor) {
+	if !d.mayNeedPlan() || d.plan.Load() != nil || !d.repeats(cursor) {
 		return nil
 	}
 	if d.live.stale() {
 		return nil // the delivery asks for another opening
 	}
 	return func(ctx context.Context) error {
-		plan, err := d.makePlan(ctx, table, cursor)
+		plan, err := d.makePlan(ctx, cursor)
 		if err != nil {
 			return fmt.Errorf("finding the last record of each key among the records to redeliver: %w", err)
 		}
 		d.plan.Store(plan)
+		d.hasNoKeys.Store(plan == nil)
 		return nil
 	}
 }
 
-func (d *redelivery) makePlan(ctx context.Context, table readback.TrialSource, cursor uint64) (*upserts.Plan, error) {
-	trial, err := table.Trial(ctx)
-	if err != nil {
-		return nil, err
+// mayNeedPlan is true for an upsert. If records expire, it is also true for any other sink that may
+// keep rows by key.
+func (d *redelivery) mayNeedPlan() bool {
+	if table := d.live.now.Load().sink.Repair.Table; table != nil {
+		return table.Mode() == readback.Replaces
 	}
-	defer trial.Close()
+	return d.rewind().Expired.Applies() && !d.hasNoKeys.Load()
+}
+
+// makePlan returns nil if the sink's rows have no keys.
+func (d *redelivery) makePlan(ctx context.Context, cursor uint64) (none *upserts.Plan, _ error) {
+	now := d.live.now.Load()
+	clock, err := expiry.NewClock(ctx, now.settings, d.rewind().Expired)
+	if err != nil {
+		return none, err
+	}
+	keys, err := now.sink.KeyEvaluator(ctx)
+	if err != nil || keys == nil {
+		return none, err
+	}
+	defer keys.Close()
 	planner := upserts.NewPlanner(d.live.cl.config.Node.DataDir)
 	defer planner.Close()
 	var outcome readback.Outcome
 	var isLetter bool
-	ctx = provenance.WithLetters(d.live.now.Load().sink.Delivery.WithTopics(ctx), &isLetter)
+	ctx = provenance.WithLetters(now.sink.Delivery.WithTopics(ctx), &isLetter)
 	add := func(rec selection.Item, at upserts.Place, delivered bool) error {
 		isLetter = rec.Letter
-		if err := trial.Try(ctx, rec.Record, &outcome); err != nil {
+		if err := keys.Try(ctx, rec.Record, &outcome); err != nil {
 			return err
 		}
 		role := upserts.Untried
 		if outcome.Refused == nil && delivered {
 			role = upserts.Repeated
 		}
-		return planner.Add(outcome.Writes, at, role)
+		return planner.AddWithAge(ctx, clock, rec.Record, outcome.Writes, at, role)
 	}
 	if known, _ := d.feed.lane.Sink(d.feed.sink); known.Detached {
 		err = d.readKafka(ctx, known, planner.ByPartition(), add)
 	} else {
 		err = d.readLog(ctx, cursor, add)
+	}
+	if err == nil && keys.Trial != nil {
+		err = planner.AddStored(ctx, keys.Trial)
 	}
 	if err != nil {
 		return nil, err
@@ -138,17 +162,30 @@ func (d *redelivery) readKafka(ctx context.Context, sink record.SinkState, place
 	}
 	feed := KafkaFeed{Kafka: d.live.cl.history(sink.Name), Omissions: backfill.OmissionsOf(d.feed.lane, sink.Name)}
 	defer feed.Kafka.Close()
+	if feed.Deleted, err = d.feed.deleted.List(); err != nil {
+		return err
+	}
 	return feed.Read(ctx, progress.At, progress.Had, func(rec *record.Record) error {
 		_, refused := progress.Gaps.Find(record.IDOf(rec))
 		return add(selection.Item{Record: rec}, places.Place(rec), !refused)
 	})
 }
 
-// annotate tells an upsert which rows of a batch later ones replace.
-func (d *redelivery) annotate(b *record.Batch) {
+// annotate omits the records that a sink must not receive again, and tells an upsert which rows of a
+// batch later ones replace.
+func (d *redelivery) annotate(ctx context.Context, b *record.Batch) error {
+	deleted, err := d.feed.deleted.List()
+	if err != nil {
+		return sinks.Permanent(err)
+	}
+	if deleted != nil {
+		omit(b, func(_ context.Context, rec *record.Record) (bool, error) { return deleted.Has(rec), nil })
+	}
 	if plan := d.plan.Load(); plan != nil {
 		plan.Attach(b)
+		return nil
 	}
+	return d.omitExpired(ctx, b)
 }
 
 // advanced frees the plan at the end of the rewind.
@@ -159,6 +196,8 @@ func (d *redelivery) advanced(cursor uint64) {
 }
 
 func (d *redelivery) close() {
+	d.hasNoKeys.Store(false)
+	d.clock.Store(nil)
 	if plan := d.plan.Swap(nil); plan != nil {
 		plan.Close()
 	}

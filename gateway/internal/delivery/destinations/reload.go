@@ -148,7 +148,9 @@ func (r *reloadable) Deliver(ctx context.Context, b record.Batch, settle sinks.S
 	if r.cl.storesPositions(r.name, sink) {
 		settle = r.cl.withPositions(r.name, &b, settle)
 	}
-	r.again.annotate(&b)
+	if err := r.again.annotate(ctx, &b); err != nil {
+		return err
+	}
 	sample := r.rules.observe(&b)
 	// A leader of 0.3 would take the missing marks for a restore.
 	mayOmitMarks := r.cl.exactlyOnce(r.name) && r.cl.allRun(version04)

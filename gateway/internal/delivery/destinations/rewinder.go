@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"forebay/gateway/internal/delivery/expiry"
 	"forebay/gateway/internal/delivery/logpoint"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/record"
@@ -192,6 +193,18 @@ func (w *Rewinder) begin(ctx context.Context, id string, options Options) (err e
 	options.WithRefused = options.WithRefused || r.WithRefused
 	r.ID, r.Phase, r.Options = id, Lowering, options
 	return setRewind(ctx, w.cl.term, w.name, r)
+}
+
+// ExpiredAt returns the [Options.Expired] for a command that began at some time. An unfinished rewind keeps
+// its earlier cutoff, because it may have deleted the rows in between.
+func (w *Rewinder) ExpiredAt(began time.Time) expiry.Rule {
+	settings := w.cl.config.Sinks[w.name]
+	rule, last := expiry.RuleOf(&settings, began), RewindOf(w.cl.lane, w.name)
+	isUnfinished := last.Holds() || w.live.again.repeats(w.cursor())
+	if isUnfinished && last.Expired.Before < rule.Before {
+		return last.Expired
+	}
+	return rule
 }
 
 // Planned returns the rewind that holds the sink, or else what the log knows for a new one.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/expiry"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/record"
@@ -76,6 +77,9 @@ type Options struct {
 	Command string `json:"command,omitempty"`
 	// Foreseen counts the records that the sink never got and that command's trial refuses, in all lanes.
 	Foreseen int64 `json:"foreseen,omitempty"`
+	// Expired selects the records that are not redelivered. It is fixed, because the command decides by it
+	// which rows to delete.
+	Expired expiry.Rule `json:"expired,omitzero"`
 }
 
 // Batches is the batches from From on and below Until.

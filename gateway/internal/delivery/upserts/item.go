@@ -11,6 +11,7 @@ import (
 	"cmp"
 	"encoding/binary"
 
+	"forebay/gateway/internal/delivery/expiry"
 	"forebay/internal/base/extsort"
 	"forebay/internal/readback"
 )
@@ -54,6 +55,9 @@ type item struct {
 	readback.Write
 	Place
 	role Role
+	// age and rows describe the record. They are set only for the expiry of a plan.
+	age  expiry.Age
+	rows uint32
 	// note is the reason of a Failing write, or the name of a stored row.
 	note string
 }
@@ -76,7 +80,8 @@ func appendItem(b []byte, it item) []byte {
 	for _, digest := range [...]uint64{it.Key.Digest, it.Key.Spelling, it.Exact, uint64(*readback.TableOf(&it.Write))} {
 		b = binary.LittleEndian.AppendUint64(b, digest)
 	}
-	b = append(b, byte(it.Flags), byte(it.role))
+	b = append(b, byte(it.Flags), byte(it.role), byte(it.age))
+	b = binary.AppendVarint(b, int64(it.rows))
 	numbers := [...]int64{int64(it.Columns), int64(it.Lane), int64(it.Seq), it.Index, int64(it.Row), it.Offset, it.Timestamp, int64(len(it.Version)), int64(len(it.Unique))}
 	for _, n := range numbers {
 		b = binary.AppendVarint(b, n)
@@ -95,12 +100,14 @@ func parseItem(b []byte) (it item) {
 	*readback.TableOf(&it.Write) = readback.TableID(binary.LittleEndian.Uint64(b[24:]))
 	it.Flags = readback.WriteFlags(b[32])
 	it.role = Role(b[33])
-	b = b[34:]
+	it.age = expiry.Age(b[34])
+	b = b[35:]
 	number := func() int64 {
 		n, size := binary.Varint(b)
 		b = b[size:]
 		return n
 	}
+	it.rows = uint32(number())
 	it.Columns = uint64(number())
 	it.Place = Place{Lane: uint32(number()), Seq: uint64(number()), Index: number(), Row: uint32(number()), Offset: number(), Timestamp: number()}
 	versionBytes := number()

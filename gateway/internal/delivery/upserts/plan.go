@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 
+	"forebay/gateway/internal/delivery/expiry"
 	"forebay/internal/base/extsort"
 	"forebay/internal/readback"
 	"forebay/internal/record"
@@ -53,25 +54,29 @@ func writePlan(ctx context.Context, dir string, superseded *extsort.Sorter[item]
 // Close frees the plan's file.
 func (p *Plan) Close() { _ = p.file.Close() } // nothing in it is needed
 
-// Attach gives a batch its Superseded.
+// Attach gives a batch its Superseded, and omits the records whose rows have all expired.
 func (p *Plan) Attach(b *record.Batch) {
-	read, inLog := b.Read, b.Slot
+	inner := *b
 	slot := p.partitions.slot
 	if p.partitions == nil {
-		slot = func(*record.Record) record.Slot { return inLog() }
+		slot = func(*record.Record) record.Slot { return inner.Slot() }
 	}
 	rows := map[int]record.Superseded{}
 	b.Superseded = func(row int) record.Superseded { return rows[row] }
-	b.Read = func(ctx context.Context, fn func(*record.Record) error) error {
+	b.SetReader(func(ctx context.Context, fn func(*record.Record, record.Presence) error) error {
 		r := planReader{plan: p, in: bufio.NewReader(nil)}
-		return read(ctx, func(rec *record.Record) error {
+		return inner.Each(ctx, func(rec *record.Record, presence record.Presence) error {
 			clear(rows)
-			if err := r.rowsAt(slot(rec), rec.Offset, rows); err != nil {
+			isExpired, err := r.rowsAt(slot(rec), rec.Offset, rows)
+			if err != nil {
 				return fmt.Errorf("looking up the later records of a key: %w", err)
 			}
-			return fn(rec)
+			if isExpired {
+				presence = record.Excluded
+			}
+			return fn(rec, presence)
 		})
-	}
+	})
 }
 
 // planReader follows one reading of a batch or run.
@@ -81,30 +86,36 @@ type planReader struct {
 	in   *bufio.Reader
 }
 
-func (r *planReader) rowsAt(slot record.Slot, offset int64, into map[int]record.Superseded) error {
+// rowsAt also reports whether all rows of the record have expired.
+func (r *planReader) rowsAt(slot record.Slot, offset int64, into map[int]record.Superseded) (isExpired bool, _ error) {
 	if slot.Seq != r.seq {
 		r.seq = slot.Seq
 		where := r.plan.batches[r.seq]
 		r.in.Reset(io.NewSectionReader(r.plan.file, where.start, where.size))
 	}
+	var expired uint32
 	for {
 		b, err := r.in.Peek(1)
 		if errors.Is(err, io.EOF) {
-			return nil
+			return isExpired, nil
 		}
 		if err == nil {
 			b, err = r.in.Peek(1 + int(b[0]))
 		}
 		if err != nil {
-			return err
+			return false, err
 		}
 		switch it := parseItem(b[1:]); {
 		case it.Index > slot.Index:
-			return nil
+			return isExpired, nil
 		case it.Index < slot.Index:
 		case it.Offset != offset:
-			return fmt.Errorf("read offset %d but expected offset %d; please report this as a bug", offset, it.Offset)
-		default:
+			return false, fmt.Errorf("read offset %d but expected offset %d; please report this as a bug", offset, it.Offset)
+		case it.age == expiry.Expired:
+			expired++
+			isExpired = expired == it.rows
+			into[int(it.Row)] = record.Superseded{Whole: true}
+		case !into[int(it.Row)].Whole:
 			into[int(it.Row)] = record.Superseded{Whole: it.Is(readback.Whole), Columns: it.Columns}
 		}
 		_, _ = r.in.Discard(len(b)) // the bytes are buffered

@@ -16,6 +16,8 @@ type Planner struct {
 	// partitions is nil if the places are those of the log.
 	partitions Partitions
 	truncates  truncates
+	// aged has the writes in the order of their delivery. It is nil unless records expire.
+	aged *extsort.Sorter[item]
 }
 
 // NewPlanner returns a planner whose temporary files lie in dir.
@@ -52,7 +54,12 @@ func (p *Planner) Add(writes []readback.Write, at Place, role Role) error {
 }
 
 // Close frees the planner's files. A plan has its own.
-func (p *Planner) Close() { p.writes.Close() }
+func (p *Planner) Close() {
+	p.writes.Close()
+	if p.aged != nil {
+		p.aged.Close()
+	}
+}
 
 // Plan ends the collection.
 func (p *Planner) Plan(ctx context.Context) (*Plan, error) {
@@ -61,7 +68,7 @@ func (p *Planner) Plan(ctx context.Context) (*Plan, error) {
 	var previous item
 	var later successors
 	err := p.writes.Drain(ctx, func(it item) error {
-		if it.Key.Digest != previous.Key.Digest || it.Exact != previous.Exact || it.Lane != previous.Lane {
+		if !it.hasKeyOf(previous) {
 			later = successors{}
 		}
 		previous = it
@@ -78,10 +85,18 @@ func (p *Planner) Plan(ctx context.Context) (*Plan, error) {
 		}
 		return superseded.Add(found)
 	})
+	if err == nil && p.aged != nil {
+		err = p.addExpired(ctx, superseded)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return writePlan(ctx, p.dir, superseded, p.partitions)
+}
+
+// hasKeyOf reports whether two writes have the same key, and reach the sink in a known order.
+func (it item) hasKeyOf(other item) bool {
+	return it.Key.Digest == other.Key.Digest && it.Exact == other.Exact && it.Lane == other.Lane
 }
 
 // successors sums up the later writes of a key.

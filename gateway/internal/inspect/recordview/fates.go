@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"forebay/gateway/internal/delivery/deletions"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/api"
 	"forebay/internal/record"
@@ -93,6 +94,9 @@ func (j *judge) fateAt(ctx context.Context, s record.SinkState, at sighting, rec
 		return api.FateBeforeStart, "The sink started after this batch, or had a different name at the time."
 	}
 	fate, detail := j.delivered(ctx, s.Name, rec, sure)
+	if deleted, err := deletions.ListOf(j.log, s.Name); err == nil && deleted.Has(rec) {
+		detail += " Its rows were later deleted on purpose (deletion " + deleted.DeletionOf(rec) + ")."
+	}
 	if _, last := j.log.RunOf(s.Name, at.seq); last > at.seq {
 		detail = " The batch was gathered with others and delivered as batch " + short(j.log.id(last)) + "." + detail
 	}

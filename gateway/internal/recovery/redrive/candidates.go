@@ -53,7 +53,7 @@ type candidate struct {
 	// isRowUnknown is true if the mapping yields no key, although it does not filter out the record.
 	isRowUnknown bool
 
-	// isEmptied is true if a later record has emptied the table.
+	// isEmptied is true if a later record has emptied the table, or if an operator has deleted the row on purpose.
 	isEmptied bool
 	// conflict says why the record must stay parked, and doubt why it cannot be verified. Each is a
 	// clause, or "".

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/deletions"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/internal/api"
 	"forebay/internal/readback"
@@ -68,33 +69,17 @@ func newScan(ctx context.Context, sink *Sink, lane uint32, ids []uint64) (*scan,
 	return s, nil
 }
 
-// openEvaluator prefers the trial of a rewind, which also knows the tables that the sink would create
-// or extend.
 func (s *scan) openEvaluator(ctx context.Context) error {
 	built, err := s.sink.Build(ctx)
 	if err != nil {
 		return err
 	}
-	if table := built.Repair.Table; table != nil {
-		trial, err := table.Trial(ctx)
-		if err == nil {
-			s.evaluator, s.close = trial, trial.Close
-		}
-		return err
-	}
 	s.whyNoEvaluator = "Forebay cannot determine which row a record changes in this kind of sink"
-	if built.ReadBack.Rows == nil {
-		return nil
+	keys, err := built.KeyEvaluator(ctx)
+	if keys != nil {
+		s.evaluator, s.close = keys, keys.Close
 	}
-	reader, err := built.ReadBack.Rows.ReadBack(ctx)
-	if err != nil {
-		return err
-	}
-	s.close = reader.Close
-	if keyed := readback.AbilitiesOf(reader).Keyed; keyed != nil {
-		s.evaluator = keyed
-	}
-	return nil
+	return err
 }
 
 // stopEvaluating lets the redrive continue, because it must also work while the destination is down.
@@ -121,13 +106,17 @@ func (s *scan) readCandidates(ctx context.Context, ids []uint64) error {
 	lane := s.own.lane
 	isReplaced := backfill.ReplacedOffsets(lane)
 	receives := record.SelectTopics(s.sink.Topics)
+	deleted, err := deletions.ListOf(lane, s.sink.Name)
+	if err != nil {
+		return err
+	}
 	var all []*candidate
 	sharing := map[string][]string{}
-	err := readParked(ctx, lane, ids, func(ref *state.ParkedRef, rec *record.Record) error {
+	err = readParked(ctx, lane, ids, func(ref *state.ParkedRef, rec *record.Record) error {
 		c := &candidate{
 			place: place{RecordID: ref.Record, timestamp: rec.Timestamp, isOffsetReused: isReplaced(ref.Record, ref.At)},
 			id:    ref.ID, batch: ref.Batch.Seq, mayBeLetter: s.carriesLetters(lane, ref.Batch.Seq),
-			isForeign: len(ref.Notes) > 0 || (receives != nil && !receives(rec.Topic)),
+			isForeign: len(ref.Notes) > 0 || (receives != nil && !receives(rec.Topic)), isEmptied: deleted.Has(rec),
 		}
 		all = append(all, c)
 		s.since = min(s.since, rec.Timestamp, ref.At)

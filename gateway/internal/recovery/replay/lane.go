@@ -211,6 +211,10 @@ func (a *attempt) read(ctx context.Context, fn func(*record.Record) error) error
 		if leavesOut && a.listed[record.IDOf(r)] {
 			return nil
 		}
+		var isOmitted bool
+		if isOmitted, ofSink = a.isOmitted(ctx, r); isOmitted || ofSink != nil {
+			return ofSink
+		}
 		got.Records, got.Bytes = got.Records+1, got.Bytes+r.Size()
 		ofSink = fn(r)
 		return ofSink

@@ -117,7 +117,7 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	res := &Result{Sink: j.Sink, Destination: j.target.place, DryRun: j.DryRun, Continued: j.id.continued}
 	res.TakesEnd = !j.running && !j.id.logChanged
 	for _, v := range j.views {
-		s, err := newSource(j, v)
+		s, err := newSource(ctx, j, v)
 		if err != nil {
 			return nil, err
 		}
@@ -129,6 +129,7 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if !j.AsDelivered && slices.ContainsFunc(j.sources, func(s source) bool { return s.hasRunsOf(j.Sink) }) {
 		j.Say(fmt.Sprintf("the gateway's sink %s gathered these batches into its own files; to replace those files, replay with --as-delivered", j.Sink))
 	}
+	j.sayOmitted()
 	switch {
 	case j.DryRun:
 		err = j.count(ctx)
@@ -140,6 +141,15 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 		res.Refused = j.refusals.lines
 	}
 	return res, err
+}
+
+func (j *job) sayOmitted() {
+	if slices.ContainsFunc(j.sources, func(s source) bool { return s.deleted != nil }) {
+		j.Say(fmt.Sprintf("omitting the records whose rows were deleted from sink %s on purpose; `forebay deletions list` shows them", j.Sink))
+	}
+	if age := j.settings().ExpiresAfter; age > 0 {
+		j.Say(fmt.Sprintf("omitting the records that are older than %v; to include them, remove expiresAfter from sink %s in this file", age, j.Sink))
+	}
 }
 
 func (j *job) settings() config.Sink { return j.File.Sinks[j.Sink] }
@@ -176,11 +186,14 @@ func (j *job) count(ctx context.Context) error {
 		for seq := s.span.first; seq < s.span.end && err == nil; seq = v.After(seq) {
 			info, _ := v.Batch(seq)
 			got := Counts{Written: 1, Records: info.Records, Bytes: info.Bytes}
-			if j.want != nil || j.AsDelivered {
+			if j.want != nil || j.AsDelivered || s.mayOmit() {
 				got.Records, got.Bytes = 0, 0
 				err = s.records(ctx, reader, seq, func(r *record.Record) error {
-					got.Records, got.Bytes = got.Records+1, got.Bytes+r.Size()
-					return nil
+					isOmitted, err := s.isOmitted(ctx, r)
+					if !isOmitted {
+						got.Records, got.Bytes = got.Records+1, got.Bytes+r.Size()
+					}
+					return err
 				})
 			}
 			j.add(got)

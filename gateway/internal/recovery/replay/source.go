@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"forebay/gateway/internal/delivery/deletions"
+	"forebay/gateway/internal/delivery/expiry"
 	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/record"
 )
@@ -15,10 +17,20 @@ type source struct {
 	want func(topic string) bool
 	// delivered is nil without Config.AsDelivered.
 	delivered *deliveries
+	// deleted and clock identify the records whose rows must stay away. Both may be nil.
+	deleted *deletions.List
+	clock   *expiry.Clock
 }
 
-func newSource(j *job, v *waltool.View) (s source, err error) {
+func newSource(ctx context.Context, j *job, v *waltool.View) (s source, err error) {
 	s = source{view: v, want: j.want}
+	if s.deleted, err = deletions.ListOf(v, j.Sink); err != nil {
+		return s, err
+	}
+	settings := j.settings()
+	if s.clock, err = expiry.NewClock(ctx, &settings, expiry.RuleOf(&settings, j.id.began)); err != nil {
+		return s, err
+	}
 	if s.span, err = j.Range.spanOf(v, &j.id); err != nil {
 		return s, err
 	}
@@ -43,6 +55,15 @@ func (s *source) records(ctx context.Context, reader *waltool.BatchReader, seq u
 		return s.delivered.read(ctx, reader, seq, fn)
 	}
 	return reader.ReadBatch(ctx, seq, s.want, fn)
+}
+
+// mayOmit reports whether isOmitted can be true for any record.
+func (s *source) mayOmit() bool { return s.deleted != nil || s.clock != nil }
+
+// isOmitted reports whether the rows of a record were deleted on purpose, or have expired.
+func (s *source) isOmitted(ctx context.Context, rec *record.Record) (bool, error) {
+	age, err := s.clock.AgeOf(ctx, rec)
+	return age == expiry.Expired || s.deleted.Has(rec), err
 }
 
 // hasRunsOf tells whether a sink of the gateway has gathered some of the batches.

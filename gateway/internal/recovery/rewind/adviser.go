@@ -137,7 +137,8 @@ func (a *adviser) adviseByLedger(ctx context.Context, lanes []Answer, r *api.Sin
 		r.Next += " --accept-repeats"
 	}
 	// A record may give several rows, and may fill columns that the mapping does not name.
-	needsRecords := err == nil && ((d.fromKafka && d.Matches > d.written) || len(d.Unrestorable) > 0)
+	isEstimate := a.command.backfills() || a.local.Settings.ExpiresAfter > 0
+	needsRecords := err == nil && ((isEstimate && d.Matches > d.written) || len(d.Unrestorable) > 0)
 	if unlisted || needsRecords {
 		var found *forecast
 		if found, err = a.local.try(ctx, lanes, false, func() {}); err == nil {
@@ -218,5 +219,8 @@ func (a *adviser) offer(removal sinks.Removal, r *api.SinkRewound, concerns ...c
 		a.warn("%s", c.text)
 	}
 	a.warn("%s", removal.Note)
+	if len(removal.Statements) > 0 && a.local.Settings.ExpiresAfter > 0 {
+		a.warn("The statement also deletes any remaining rows of expired records, and those are not redelivered.")
+	}
 	r.Statements = append(r.Statements, removal.Statements...)
 }

@@ -27,6 +27,8 @@ type deletion struct {
 	fromKafka bool
 	// byLedger is true if the ledger has lowered that estimate.
 	byLedger bool
+	// sparesExpired is true if the spans omit the offsets of expired records.
+	sparesExpired bool
 	// thinned and edge are those of the KafkaRanges.
 	thinned string
 	edge    backfill.Edge
@@ -46,9 +48,12 @@ func newDeletion(lanes []Answer) *deletion {
 
 // countDeletion counts the table before the ledger, so that a running sink adds no unexplained rows.
 // found may be nil, in which case every column that only records can fill counts as unrestorable.
-func (l *Local) countDeletion(ctx context.Context, lanes []Answer, found *forecast) (_ *deletion, err error) {
+func (l *Local) countDeletion(ctx context.Context, lanes []Answer, found *forecast) (*deletion, error) {
+	return l.count(ctx, newDeletion(lanes), lanes, found)
+}
+
+func (l *Local) count(ctx context.Context, d *deletion, lanes []Answer, found *forecast) (_ *deletion, err error) {
 	form, _ := l.Lanes[0].Identity()
-	d := newDeletion(lanes)
 	d.LogID = form.LogID.String()
 	d.posted = slices.ContainsFunc(d.Spans, func(s sinks.Span) bool { return !l.Config.ReadsFromKafka(s.Topic) })
 	d.Filled, d.Remapped = map[string][]string{}, l.remapped()
@@ -74,6 +79,7 @@ func (l *Local) countDeletion(ctx context.Context, lanes []Answer, found *foreca
 	if d.RowCount, err = deleter.CountRows(ctx, d.Deletion); err != nil {
 		return nil, err
 	}
+	d.written += d.unspared(found) // a ledger does not count the rows that an earlier rewind has spared
 	if d.fromKafka && d.Empties == "" && positions.Adoption(l.Lanes[0]) > 0 {
 		d.Inherited = false // the earlier log read the same records, or else Unsure says so
 	}
@@ -150,7 +156,7 @@ func (d *deletion) shortfall(mode readback.Mode, found *forecast) string {
 	keyless.Add(found.keys.Stale.Count, found.keys.Stale.Example)
 	switch {
 	case d.Matches == 0:
-	case mode == readback.Appends && min(d.Matches, d.written) > found.rows+found.refused.Count:
+	case mode == readback.Appends && min(d.Matches, d.written) > found.rows+found.refused.Count+d.unspared(found):
 		return fmt.Sprintf("The DELETE matches %d rows, but the mapping in the configuration file produces only %d for the same records, "+
 			"because it filters out more of them.", d.Matches, found.rows)
 	case mode == readback.Combines && keyless.Count > 0:

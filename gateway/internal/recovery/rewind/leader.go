@@ -56,6 +56,9 @@ type Request struct {
 	AcceptMissing bool `json:"acceptMissing,omitempty"`
 	// Unordered is as in backfill.Progress.
 	Unordered bool `json:"unordered,omitempty"`
+	// Began is the time of the command, from which the leader computes Options.Expired. It is zero for a
+	// look at what waits.
+	Began time.Time `json:"began,omitzero"`
 }
 
 // Answer is the result of a Request.
@@ -116,6 +119,9 @@ func (l Leader) Serve(ctx context.Context, q Request) (a Answer, err error) {
 	}
 	if err != nil {
 		return a, conflict("%w", err)
+	}
+	if !q.Began.IsZero() {
+		q.Expired = w.ExpiredAt(q.Began)
 	}
 	switch q.Verb {
 	case look:

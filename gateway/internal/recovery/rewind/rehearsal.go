@@ -80,6 +80,9 @@ func (l *rehearsedLane) close() {
 func (l *rehearsedLane) read(ctx context.Context, fn func(placed) error) error {
 	return l.records.read(ctx, l.number, l.survey, inRange, func(rec placed) error {
 		l.step()
+		if rec.isExpired {
+			return nil
+		}
 		return fn(rec)
 	})
 }
@@ -107,7 +110,7 @@ func (l *rehearsedLane) makePlan(ctx context.Context) error {
 		if outcome.Refused != nil {
 			rec.role = upserts.Untried
 		}
-		return planner.Add(outcome.Writes, rec.at, rec.role)
+		return planner.AddWithAge(ctx, l.records.clock, rec.Record, outcome.Writes, rec.at, rec.role)
 	})
 	if err == nil {
 		l.plan, err = planner.Plan(ctx)

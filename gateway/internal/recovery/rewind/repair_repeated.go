@@ -42,7 +42,7 @@ func (r *repair) hasAllRows(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	d, err := r.local.countDeletion(ctx, lanes, found)
+	d, err := r.local.count(ctx, newDeletion(lanes).sparing(&found.current), lanes, found)
 	return err == nil && d.Matches >= found.rows
 }
 

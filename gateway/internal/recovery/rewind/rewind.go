@@ -84,6 +84,7 @@ func requestFor(order api.RewindOrder) (q Request, err error) {
 	if err := order.Accept.Validate(); err != nil {
 		return q, err
 	}
+	q.Began = time.Now()
 	switch {
 	case order.From != "":
 		q.AcceptMissing, q.Unordered = order.Accepts(api.RiskRecords), order.Accepts(api.RiskOrder)

@@ -5,9 +5,12 @@ import (
 	"errors"
 
 	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/deletions"
 	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/delivery/expiry"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/delivery/upserts"
+	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/internal/selection"
 	"forebay/replicate"
@@ -27,6 +30,9 @@ type placed struct {
 	selection.Item
 	at   upserts.Place
 	role upserts.Role
+	// isExpired is true for a record that is not redelivered because of its age. An upsert decides that by
+	// key, in its plan, so none of its records is marked.
+	isExpired bool
 }
 
 // source reads a sink's records on the node that was asked, from the log or from Kafka.
@@ -34,6 +40,8 @@ type source struct {
 	local      *Local
 	kafka      *backfill.Kafka
 	partitions upserts.Partitions
+	// clock is that of the last call of read, or nil.
+	clock *expiry.Clock
 }
 
 // newSource connects to nothing yet. The caller closes it.
@@ -53,10 +61,28 @@ func (s *source) read(ctx context.Context, k int, survey *Survey, which part, fn
 			return context.Cause(ctx)
 		}
 	}
+	var err error
+	if s.clock, err = expiry.NewClock(ctx, s.local.Settings, survey.Planned.Expired); err != nil {
+		return err
+	}
+	if s.clock != nil && s.local.mode() != readback.Replaces {
+		fn = s.markingExpired(ctx, fn)
+	}
 	if survey.Kafka != nil {
 		return s.readKafka(ctx, lane, survey, which, fn)
 	}
 	return s.readLog(ctx, lane, survey, which, fn)
+}
+
+func (s *source) markingExpired(ctx context.Context, fn func(placed) error) func(placed) error {
+	return func(rec placed) error {
+		age, err := s.clock.AgeOf(ctx, rec.Record)
+		if err != nil {
+			return err
+		}
+		rec.isExpired = age == expiry.Expired
+		return fn(rec)
+	}
 }
 
 // readLog passes over a batch that the log releases meanwhile.
@@ -73,9 +99,9 @@ func (s *source) readLog(ctx context.Context, lane *replicate.Lane, survey *Surv
 		err := feed.Read(ctx, b.ID.Seq, survey.Planned.WithRefused && which == inRange, func(rec selection.Item) error {
 			at := upserts.Place{Lane: b.ID.Lane, Seq: b.ID.Seq, Index: rec.Index, Offset: rec.Offset, Timestamp: rec.Timestamp}
 			if which == inRange && (rec.Refused || at.Seq < survey.Planned.Got.From) {
-				return fn(placed{rec, at, upserts.Untried})
+				return fn(placed{Item: rec, at: at, role: upserts.Untried})
 			}
-			return fn(placed{rec, at, role})
+			return fn(placed{Item: rec, at: at, role: role})
 		})
 		if err != nil && !errors.Is(err, record.ErrReleased) {
 			return err
@@ -97,11 +123,15 @@ func (s *source) readKafka(ctx context.Context, lane *replicate.Lane, survey *Su
 	case afterRange:
 		from, until, role = r.Had, nil, upserts.Later
 	}
-	feed := destinations.KafkaFeed{Kafka: s.kafka, Omissions: backfill.OmissionsOf(lane, s.local.Name)}
+	deleted, err := deletions.ListOf(lane, s.local.Name)
+	if err != nil {
+		return err
+	}
+	feed := destinations.KafkaFeed{Kafka: s.kafka, Omissions: backfill.OmissionsOf(lane, s.local.Name), Deleted: deleted}
 	if survey.Planned.WithRefused {
 		feed.Omissions.Unpark(r.Start)
 	}
 	return feed.Read(ctx, from, until, func(rec *record.Record) error {
-		return fn(placed{selection.Item{Record: rec}, s.partitions.Place(rec), role})
+		return fn(placed{Item: selection.Item{Record: rec}, at: s.partitions.Place(rec), role: role})
 	})
 }

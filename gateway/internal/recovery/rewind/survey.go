@@ -68,10 +68,15 @@ func (s *Survey) after(earlier *Survey) Survey {
 }
 
 // newSurvey fills in what does not depend on where the records come from.
-func (l Leader) newSurvey(w *destinations.Rewinder, sink string) Survey {
-	known, _ := l.Lane.Sink(sink)
-	s := Survey{Rewind: destinations.RewindOf(l.Lane, sink), Cursor: known.Cursor, From: known.Cursor, RoomBytes: l.RoomBytes}
+func (l Leader) newSurvey(w *destinations.Rewinder, q Request) Survey {
+	known, _ := l.Lane.Sink(q.Sink)
+	s := Survey{Rewind: destinations.RewindOf(l.Lane, q.Sink), Cursor: known.Cursor, From: known.Cursor, RoomBytes: l.RoomBytes}
 	s.Planned = w.Planned()
+	s.Planned.WithRefused = s.Planned.WithRefused || q.WithRefused
+	if !q.Began.IsZero() {
+		s.Planned.Expired = q.Expired
+	}
+	s.warnOfOmitted(l.Lane, q)
 	s.Applied = l.Lane.AppliedIndex()
 	s.Again.Complete = true
 	if w.Missing != nil {
@@ -107,8 +112,7 @@ type surveyor struct {
 }
 
 func (l Leader) surveyLog(ctx context.Context, w *destinations.Rewinder, q Request) (_ Survey, err error) {
-	s := &surveyor{Survey: l.newSurvey(w, q.Sink), lead: l.Lead, sink: q.Sink, spans: map[positions.Partition]sinks.Span{}}
-	s.Planned.WithRefused = s.Planned.WithRefused || q.WithRefused
+	s := &surveyor{Survey: l.newSurvey(w, q), lead: l.Lead, sink: q.Sink, spans: map[positions.Partition]sinks.Span{}}
 	topics := destinations.ConfiguredTopics(l.Config, q.Sink)
 	s.feed = destinations.NewFeed(l.Lane, q.Sink, topics)
 	if q.To != nil {

@@ -57,7 +57,7 @@ type kafkaSurveyor struct {
 
 // surveyKafka describes the backfill that a request orders, or else the one under way.
 func (l Leader) surveyKafka(ctx context.Context, w *destinations.Rewinder, q Request) (_ *kafkaSurveyor, err error) {
-	s := &kafkaSurveyor{Survey: l.newSurvey(w, q.Sink), leader: l}
+	s := &kafkaSurveyor{Survey: l.newSurvey(w, q), leader: l}
 	s.feed = destinations.KafkaFeed{Kafka: l.Kafka(q.Sink), Omissions: backfill.OmissionsOf(l.Lane, q.Sink)}
 	defer s.feed.Kafka.Close()
 	s.sink, _ = l.Lane.Sink(q.Sink)
@@ -77,7 +77,6 @@ func (l Leader) surveyKafka(ctx context.Context, w *destinations.Rewinder, q Req
 		Start: maps.Clone(s.standing.Next), Had: s.standing.Had, WithoutPosts: l.Config.TakesPosts(q.Sink), Unordered: q.Unordered,
 	}
 	s.Kafka = &KafkaRange{From: s.planned.From, Start: s.planned.Start, Had: s.planned.Had, Split: s.earlier.Split != nil}
-	s.Planned.WithRefused = s.Planned.WithRefused || q.WithRefused
 	if q.From == nil {
 		s.lookAtStored(ctx)
 		return s, nil

@@ -28,7 +28,8 @@ type forecast struct {
 	// resetsOnlyGenerated is true if the database has generated all values that keys.Reset counts.
 	resetsOnlyGenerated bool
 	// fields is nil if the table cannot have remnants.
-	fields *remnant.Fields
+	fields  *remnant.Fields
+	current currentOffsets
 }
 
 // trial makes a forecast.
@@ -110,6 +111,12 @@ func (t *trial) read(ctx context.Context, k int, s *Survey, which part) error {
 	ctx = provenance.WithLetters(t.local.Built.Delivery.WithTopics(ctx), &isLetter)
 	return t.records.read(ctx, k, s, which, func(rec placed) error {
 		t.each()
+		if which == inRange && t.records.clock != nil {
+			t.current.add(rec)
+		}
+		if rec.isExpired {
+			return nil
+		}
 		isLetter = rec.Letter
 		if err := t.table.Try(ctx, rec.Record, &t.outcome); err != nil {
 			return err

@@ -125,7 +125,7 @@ func (v *vetting) checkKeys(ctx context.Context) (deletes bool, _ error) {
 }
 
 func (v *vetting) checkDeletion(ctx context.Context) error {
-	d, err := v.local.countDeletion(ctx, v.lanes, v.found)
+	d, err := v.local.count(ctx, newDeletion(v.lanes).sparing(&v.found.current), v.lanes, v.found)
 	switch {
 	case errors.Is(err, sinks.ErrAbsent):
 		return nil
@@ -133,12 +133,12 @@ func (v *vetting) checkDeletion(ctx context.Context) error {
 		return objection(uncounted(err))
 	case d.tooShort():
 		return object("No statement can delete only the rows that will be redelivered, because %s. To start from the oldest record instead, run %s.", d.Empties, v.command.to("oldest"))
-	case d.Unnamed && d.Matches < d.written && v.local.mode() == readback.Appends && !v.passedBefore():
+	case d.Unnamed && d.Matches < d.written-v.found.current.expired-d.unspared(v.found) && v.local.mode() == readback.Appends && !v.passedBefore():
 		return object("Only %d rows have offsets in the range, but %s. The table also contains rows without offsets, which may account for the difference. "+
 			"Run `%s`, and then manually delete the rows that will be redelivered.", d.Matches, d.explained(), v.command.Command(v.Name))
 	}
 	v.deletion = d
-	why, next := v.command.unaccepted(append(d.concerns(v.command), concern{api.RiskFiltered, d.shortfall(v.local.mode(), v.found)})...)
+	why, next := v.command.unaccepted(append(d.concerns(v.command), concern{api.RiskFiltered, d.shortfall(v.local.mode(), v.found)}, d.expiredConcern(v.found))...)
 	if why == "" {
 		return nil
 	}
@@ -185,6 +185,7 @@ func (v *vetting) extend(ctx context.Context, lanes []Answer) error {
 	}
 	v.found.rows += more.rows
 	v.found.rowless += more.rowless
+	v.found.current.join(&more.current)
 	v.found.refused.Add(more.refused.Count, more.refused.Example)
 	for name, topics := range more.tables {
 		v.found.tables[name] = append(v.found.tables[name], topics...)
