@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/record"
@@ -104,6 +105,7 @@ func (l Leader) survey(ctx context.Context, w *destinations.Rewinder, q Request)
 type surveyor struct {
 	Survey
 	lead    destinations.Lead
+	config  *config.Config
 	sink    string
 	rules   selection.Rules
 	adopted positions.Adopted
@@ -112,7 +114,7 @@ type surveyor struct {
 }
 
 func (l Leader) surveyLog(ctx context.Context, w *destinations.Rewinder, q Request) (_ Survey, err error) {
-	s := &surveyor{Survey: l.newSurvey(w, q), lead: l.Lead, sink: q.Sink, spans: map[positions.Partition]sinks.Span{}}
+	s := &surveyor{Survey: l.newSurvey(w, q), lead: l.Lead, config: l.Config, sink: q.Sink, spans: map[positions.Partition]sinks.Span{}}
 	topics := destinations.ConfiguredTopics(l.Config, q.Sink)
 	s.feed = destinations.NewFeed(l.Lane, q.Sink, topics)
 	if q.To != nil {
@@ -246,20 +248,28 @@ func (s *surveyor) conclude() {
 		s.warn(fmt.Sprintf("Lane %d contains records only back to %s. Older records will not be redelivered.", form.Lane, time.UnixMilli(since).UTC().Format(time.RFC3339)))
 	}
 	s.Again.Spans = slices.Collect(maps.Values(s.spans))
-	s.noteOrigins(lane, s.rules)
+	s.noteOrigins(lane, s.rules, s.config)
 }
 
 // noteOrigins says what else the spans could select: other topics, and earlier records at offsets
 // that the log has had twice.
-func (s *Survey) noteOrigins(lane *replicate.Lane, rules selection.Rules) {
+func (s *Survey) noteOrigins(lane *replicate.Lane, rules selection.Rules, c *config.Config) {
 	topics := map[string]bool{}
 	for _, span := range s.Again.Spans {
 		topics[span.Topic] = true
 	}
 	s.Again.Unsure = cmp.Or(s.whyReused(lane), s.Again.Unsure)
+	known := lane.Topics()
+	if positions.Adoption(lane) > 0 { // the new log knows nothing of what an earlier one has received over HTTP
+		for _, source := range c.HTTPSources() {
+			for _, topic := range source.PostedTopics() {
+				known = append(slices.Clip(known), record.LogTopic(source.Prefix(), topic))
+			}
+		}
+	}
 	for _, seq := range []uint64{lane.FirstSeq(), s.From} {
 		selected := rules.At(seq)
-		for _, topic := range lane.Topics() {
+		for _, topic := range known {
 			if selected.HasTopic(topic) {
 				topics[topic] = true
 			}

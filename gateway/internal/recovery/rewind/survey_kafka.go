@@ -183,9 +183,10 @@ func (s *kafkaSurveyor) addSpans() {
 	if !s.Planned.WithRefused {
 		s.Kafka.Parked = int64(len(backfill.OmissionsOf(s.leader.Lane, s.sink.Name).Unpark(s.planned.Start)))
 	}
-	s.noteOrigins(s.leader.Lane, s.rules)
+	s.noteOrigins(s.leader.Lane, s.rules, s.leader.Config)
 	gets := s.planned.Gets()
-	if s.Again.Unsure != "" || slices.ContainsFunc(s.Again.Topics, func(topic string) bool { return !gets(topic) }) {
+	mayHaveOlderPosts := s.planned.WithoutPosts && positions.Adoption(s.leader.Lane) > 0
+	if mayHaveOlderPosts || s.Again.Unsure != "" || slices.ContainsFunc(s.Again.Topics, func(topic string) bool { return !gets(topic) }) {
 		s.Again.Whole = false
 	}
 }
