@@ -2,9 +2,11 @@ package api
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"forebay/internal/base/hint"
 	"forebay/internal/notice"
 )
 
@@ -106,7 +108,7 @@ func (d *diagnosis) audits() {
 				d.add(s.Name, nil, notice.Notice{
 					Code:    notice.SinkDiffers,
 					Message: fmt.Sprintf("The destination of sink %s differs from the records that were delivered: %s.", s.Name, a.DifferencesText()),
-					Next:    repairHelp(s.Name, a.Repair),
+					Next:    repairHelp(s.Name, a),
 				})
 			case a.Stalled:
 				d.add(s.Name, nil, notice.Notice{
@@ -119,7 +121,8 @@ func (d *diagnosis) audits() {
 	}
 }
 
-func repairHelp(sink string, steps []string) string {
+func repairHelp(sink string, a *SinkAudit) string {
+	steps := a.Repair
 	if len(steps) == 0 {
 		steps = []string{fmt.Sprintf("`forebay audit --sink %s --strict` shows the repair.", sink)}
 	}
@@ -127,5 +130,20 @@ func repairHelp(sink string, steps []string) string {
 	for _, step := range steps {
 		help += " " + strings.TrimSuffix(step, ".") + "."
 	}
-	return help + " If consumers remove or change this data on purpose, set audit = false for the sink."
+	if slices.ContainsFunc(a.Differences, func(d AuditDifference) bool { return d.Kind == "absent" }) {
+		return help + " " + strings.Join(IfDeliberate(sink, false), " ")
+	}
+	return help + " If consumers change this data on purpose, set audit = false for the sink."
+}
+
+// IfDeliberate returns the sentences that follow the repair for missing rows.
+func IfDeliberate(sink string, fromKafka bool) []string {
+	flags := "--accept-deleted --sink"
+	if fromKafka {
+		flags = "--accept-deleted --from-kafka --sink"
+	}
+	return []string{
+		"If the rows were deleted on purpose, run " + hint.Command("audit", nil, flags, hint.Word(sink)) + " instead, so that no repair restores them.",
+		`If something removes old rows regularly, set expiresAfter for the sink, such as expiresAfter = "30d".`,
+	}
 }

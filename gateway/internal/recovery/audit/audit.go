@@ -7,6 +7,8 @@
 // [Run] serves the command, and reads the log's files. [Live.Verify] makes the same comparison for a
 // range of batches inside a running node, on behalf of package continuous.
 //
+// [FindMissing] lists the records whose rows are missing, so that an operator can accept their deletion.
+//
 // An audit changes nothing, takes no locks and sends no requests to any node. Its memory use grows
 // with the number of partitions and batches, but hardly with the number of records, because those
 // are sorted in a temporary file. DESIGN.md explains the rules behind the verdicts and the reasons
@@ -53,6 +55,8 @@ type Config struct {
 	scratch Scratch
 	// live is nil unless the audit runs inside a node.
 	live *liveRun
+	// search is nil unless the audit lists the records whose rows are missing.
+	search *search
 }
 
 func (c *Config) settingsOf(sink string) config.Sink {
@@ -101,8 +105,13 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 
 // run compares what the views describe.
 func (a *audit) run(ctx context.Context) (*Report, error) {
-	a.history = historyOf(a.views)
 	defer a.close()
+	return a.compareAll(ctx)
+}
+
+// compareAll leaves the checks open.
+func (a *audit) compareAll(ctx context.Context) (*Report, error) {
+	a.history = historyOf(a.views)
 	p, err := a.newPass(ctx)
 	if err != nil {
 		return nil, err
@@ -119,7 +128,7 @@ func (a *audit) run(ctx context.Context) (*Report, error) {
 		report.Checks = append(report.Checks, s.Check)
 		report.hasBackfill = report.hasBackfill || (s.Older && s.backfilled())
 	}
-	if report.Differs() {
+	if report.Differs() || a.search != nil {
 		err = a.dropOutdated(report.Checks)
 	}
 	report.conclude(a.SinceStated)

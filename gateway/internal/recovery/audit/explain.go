@@ -25,6 +25,10 @@ func (s *sinkCheck) checkMismatch(ctx context.Context) error {
 	if err != nil || cause == "" {
 		return err
 	}
+	if s.missing != nil {
+		s.missing.warn("Some of these rows may be missing for another reason: %s.", cause)
+		return nil
+	}
 	return &explainedMismatch{m, cause}
 }
 

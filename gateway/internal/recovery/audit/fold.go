@@ -3,6 +3,7 @@ package audit
 import (
 	"slices"
 
+	"forebay/gateway/internal/delivery/expiry"
 	"forebay/internal/readback"
 )
 
@@ -11,6 +12,7 @@ type outcome uint8
 
 const (
 	same        outcome = iota
+	lapsed              // it is right if it had expired and was created again
 	unwritten           // it has a value in a cell that no record sets
 	olderRow            // it is right if the key had a row before the audited batches
 	overwritten         // it is as delivered, but an older record came after a newer one
@@ -59,6 +61,8 @@ type expectedRow struct {
 	marksOlder bool
 	// cleared is true once a delete has removed any older row.
 	cleared bool
+	// isExpired is true if the row is older than expiresAfter.
+	isExpired bool
 	// cells and members say how each part compares with the row that was found.
 	cells   []outcome
 	members map[uint64]outcome
@@ -208,6 +212,10 @@ func (e *expectedRow) apply(c *change, row *storedRow) bool {
 		e.markOlder(c, row)
 		return true
 	}
+	if e.isExpired { // the row may have been removed, so that this change has created it again
+		e.excuseMismatches(lapsed)
+	}
+	e.isExpired = c.age == expiry.Expired || (e.isExpired && c.age == expiry.Unstated)
 	if row != nil {
 		e.write(c, row)
 	}
@@ -247,12 +255,7 @@ func (e *expectedRow) write(c *change, row *storedRow) {
 		e.create(c, row)
 	} else if c.Version != "" && !e.cleared {
 		// An older row with a greater version may have held the earlier changes back.
-		for i := range e.cells {
-			e.cells[i] = min(e.cells[i], olderRow)
-		}
-		for name, o := range e.members {
-			e.members[name] = min(o, olderRow)
-		}
+		e.excuseMismatches(olderRow)
 	}
 	for i, cell := range c.Cells[:min(len(c.Cells), len(e.cells))] {
 		if cell.Keeps {
@@ -268,6 +271,20 @@ func (e *expectedRow) write(c *change, row *storedRow) {
 			delete(e.members, m.Name)
 		} else {
 			e.members[m.Name] = rowChanged
+		}
+	}
+}
+
+// excuseMismatches applies to the values that the changes so far have set.
+func (e *expectedRow) excuseMismatches(as outcome) {
+	for i, o := range e.cells {
+		if o > unwritten {
+			e.cells[i] = min(o, as)
+		}
+	}
+	for name, o := range e.members {
+		if o > unwritten {
+			e.members[name] = min(o, as)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package audit
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"forebay/internal/record"
 )
@@ -68,7 +69,7 @@ func (p *kafkaPass) readPartition(ctx context.Context, from *partitionReader) (r
 	if err != nil {
 		end = 0
 		for _, s := range sources {
-			s.giveUp("cannot read from Kafka: %v", err)
+			s.abandon(fmt.Errorf("cannot read from Kafka: %w", err))
 		}
 	}
 	return record.Range{Topic: from.Topic, Partition: from.Number, First: from.first, Last: end - 1}, nil

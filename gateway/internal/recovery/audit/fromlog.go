@@ -1,11 +1,13 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
+	"forebay/gateway/internal/delivery/expiry"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/readback"
 	"forebay/internal/record"
@@ -198,8 +200,11 @@ func (d *delivery) give(ctx context.Context, it selection.Item) error {
 	}
 	s.excused.add(recordedRefusal, 1)
 	today, err := s.comparison.try(ctx, g)
-	if err != nil {
+	if err = cmp.Or(err, s.removals.classify(ctx, &g), s.addUnwritten(ctx, g)); err != nil {
 		return s.failed(ctx, err)
+	}
+	if g.isDeleted || g.age == expiry.Expired { // no repair would deliver it
+		today = filtered
 	}
 	return s.refusals.add(g, today)
 }

@@ -58,7 +58,7 @@ func (s *logSource) connect(ctx context.Context) error {
 	if err := s.openDestination(ctx); err != nil {
 		return err
 	}
-	if s.traits.Totals && s.log.before != "" { // no need to read the log first
+	if s.traits.Totals && s.log.before != "" && s.missing == nil { // no need to read the log first
 		return s.errPartialHistory()
 	}
 	return nil

@@ -44,7 +44,7 @@ type partitionCheck struct {
 
 func newKafkaCheck(a *logPass) *kafkaCheck {
 	k := &kafkaCheck{audit: a, topics: map[string]*topicCheck{}, partitions: map[partition]*partitionCheck{}, items: a.scratch.newSorter(byOffset)}
-	if a.live != nil { // it verifies deliveries only
+	if a.live != nil || a.search != nil { // they concern only the deliveries
 		return k
 	}
 	chosen := record.SelectTopics(a.File.Sinks[a.Sink].Selectors())

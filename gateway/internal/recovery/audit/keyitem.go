@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"strings"
 
+	"forebay/gateway/internal/delivery/deletions"
+	"forebay/gateway/internal/delivery/expiry"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 )
@@ -58,6 +60,10 @@ type change struct {
 	letter    bool
 	// These are those of [given].
 	later, certain, earlier bool
+	isDeleted               bool
+	age                     expiry.Age
+	// source is zero outside a search for missing rows.
+	source changeSource
 	// Changes are sorted by the time at, and then by nth, which grows in the order of each sequence.
 	at  int64
 	nth uint64
@@ -86,7 +92,11 @@ func (c *change) item(w *restWriter) item {
 	w.word(c.nth)
 	w.number(int(c.Table))
 	w.word(uint64(c.timestamp))
-	w.flags(c.Delete, c.SoftDelete, c.Unordered, c.letter, c.certain, c.earlier)
+	w.flags(c.Delete, c.SoftDelete, c.Unordered, c.letter, c.certain, c.earlier, c.isDeleted, c.source.isUnwritten)
+	w.number(int(c.age))
+	w.number(int(c.source.hash))
+	w.number(c.source.writes)
+	w.number(c.source.index)
 	w.text(string(c.Version))
 	w.number(len(c.Cells))
 	for _, cell := range c.Cells {
@@ -112,7 +122,11 @@ func (it item) change() *change {
 	c.nth = r.word()
 	c.Table = readback.TableID(r.number())
 	c.timestamp = int64(r.word())
-	r.flags(&c.Delete, &c.SoftDelete, &c.Unordered, &c.letter, &c.certain, &c.earlier)
+	r.flags(&c.Delete, &c.SoftDelete, &c.Unordered, &c.letter, &c.certain, &c.earlier, &c.isDeleted, &c.source.isUnwritten)
+	c.age = expiry.Age(r.number())
+	c.source.hash = deletions.Hash(r.number())
+	c.source.writes = r.number()
+	c.source.index = r.number()
 	c.Version = readback.Version(r.text())
 	c.Cells = make([]readback.Cell, r.number())
 	for i := range c.Cells {

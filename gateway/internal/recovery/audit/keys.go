@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"forebay/gateway/internal/delivery/expiry"
 	"forebay/internal/readback"
 )
 
@@ -66,11 +67,18 @@ func (k *keyComparison) expect(ctx context.Context, g given) error {
 		return err
 	}
 	k.hasFiltered = k.hasFiltered || (fate == filtered && !g.later)
-	if fate == refused && !g.later {
+	switch {
+	case g.later:
+	case g.isDeleted:
+		k.excused.add(deletedRecord, 1)
+	case fate == refused && g.age != expiry.Expired:
 		k.excused.add(k.whyRefused, 1)
 	}
 	if !g.letter && !g.later {
 		k.noteOrigin(k.changes.Stream, g.share)
+	}
+	if fate == refused {
+		return k.addUnwritten(ctx, g)
 	}
 	if len(k.changes.Writes) == 0 {
 		return nil
@@ -98,6 +106,8 @@ func (k *keyComparison) noteOrigin(name readback.Stream, sh *share) {
 func (k *keyComparison) addChanges(g given) error {
 	c := change{batch: g.batch, stream: g.share.number, offset: g.Offset, timestamp: g.Timestamp, letter: g.letter}
 	c.later, c.certain, c.earlier = g.later, g.certain, g.earlier
+	c.isDeleted, c.age = g.isDeleted, g.age
+	c.source = k.missing.sourceOf(g.Record, &k.changes)
 	at := g.Timestamp
 	if k.knowsBatches {
 		at = g.place.CutAt
@@ -108,6 +118,7 @@ func (k *keyComparison) addChanges(g given) error {
 	if w := readback.Truncation(&k.changes); w != nil {
 		k.nth++
 		c.effect, c.nth = effectOf(w), k.nth
+		c.age, c.source = expiry.Current, changeSource{}
 		k.truncates.add(c)
 		return nil
 	}
@@ -121,7 +132,7 @@ func (k *keyComparison) addChanges(g given) error {
 				return err
 			}
 		}
-		c.effect = effectOf(w)
+		c.effect, c.source.index = effectOf(w), i
 		k.nth++
 		c.nth = k.nth
 		if err := k.items.Add(c.item(&k.writer)); err != nil {
@@ -134,6 +145,9 @@ func (k *keyComparison) addChanges(g given) error {
 func (k *keyComparison) compare(ctx context.Context) error {
 	if k.rewinding() { // keys go back and forth until it ends
 		return errRewinding
+	}
+	if err := k.addParked(ctx); err != nil {
+		return err
 	}
 	if k.traits.Totals {
 		return k.compareTotals(ctx)

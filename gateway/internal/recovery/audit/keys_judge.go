@@ -23,9 +23,22 @@ type keyHistory struct {
 	whyUnwritten reason
 	// hasLater is true if the key has a record that was not delivered when the audit began.
 	hasLater bool
+	removal  keyRemoval
+	// missing is nil outside a search for missing rows.
+	missing *missingRecords
+}
+
+// takes reports whether a change belongs in the fold.
+func (h *keyHistory) takes(c *change, sh *share) bool {
+	h.missing.addChange(c, sh, h.row != nil)
+	h.removal.observe(c)
+	return !c.isDeleted && !c.source.isUnwritten
 }
 
 func (h *keyHistory) add(c *change, sh *share) {
+	if !h.takes(c, sh) {
+		return
+	}
 	if c.earlier && (h.final == nil || h.final.sequence() == c.sequence()) {
 		return // its own lane has delivered the last change after it
 	}
@@ -36,6 +49,9 @@ func (h *keyHistory) add(c *change, sh *share) {
 	}
 	h.final = c
 	hadEffect := h.last == c
+	if hadEffect {
+		h.removal.apply(c)
+	}
 	if h.base == nil || (hadEffect && replacesAll(c)) {
 		h.base = c
 		h.whyUnwritten = noReason
@@ -75,14 +91,14 @@ func (h *keyHistory) name() string {
 func (k *keyComparison) judgeAll(ctx context.Context) error {
 	step := k.audit.counter("comparing the rows of sink " + k.Sink)
 	k.truncates.keepCompared(k)
-	var h keyHistory
+	h := keyHistory{missing: k.missing}
 	add := func(it item) {
 		step()
 		if it.role == found {
 			h.row = it.storedRow()
 			h.rows++
 			h.ours = h.row.origin == audited
-		} else if c, sh := it.change(), k.shares[it.stream]; c.later || k.includes(sh, it) {
+		} else if c, sh := it.change(), k.shares[it.stream]; c.later || c.source.isUnwritten || k.includes(sh, it) {
 			k.addTruncates(&h, c)
 			h.add(c, sh)
 		}
@@ -90,8 +106,8 @@ func (k *keyComparison) judgeAll(ctx context.Context) error {
 	err := eachKey(ctx, k.items, add, func(hasAlike bool) error {
 		k.addTruncates(&h, nil)
 		k.truncateStray(&h)
-		err := k.judge(&h, hasAlike)
-		h = keyHistory{}
+		err := cmp.Or(k.missing.endKey(&h, hasAlike), k.judge(&h, hasAlike))
+		h = keyHistory{missing: k.missing}
 		return err
 	})
 	if err != nil {
@@ -134,9 +150,7 @@ func eachKey(ctx context.Context, items *sorter, add func(item), end func(hasAli
 // another key for the same.
 func (k *keyComparison) judge(h *keyHistory, hasAlike bool) error {
 	if h.last == nil {
-		if h.row != nil && !h.hasLater { // otherwise its first record came during the audit
-			k.judgeStray(h, hasAlike)
-		}
+		k.judgeUnwritten(h, hasAlike)
 		return nil
 	}
 	o := h.outcome()
@@ -155,10 +169,25 @@ func (k *keyComparison) judge(h *keyHistory, hasAlike bool) error {
 	return k.findings.Add(k.findingOf(h, o, h.missed()))
 }
 
+// judgeUnwritten takes a key that no compared record has changed.
+func (k *keyComparison) judgeUnwritten(h *keyHistory, hasAlike bool) {
+	switch {
+	case h.row == nil, h.hasLater: // its first record came during the audit
+	case h.removal.wasDeleted && h.removal.hasEarlier: // another lane may have written the row since
+	case h.removal.wasDeleted:
+		k.excused.addKey(deletedButPresent, h.name())
+	default:
+		k.judgeStray(h, hasAlike)
+	}
+}
+
 // reasonFor returns noReason for a key that is equal or differs.
 func (k *keyComparison) reasonFor(h *keyHistory, o outcome, hasAlike bool) reason {
 	mayBeOlder := (k.holes || k.expectsOlderRows()) && !k.remapped
+	removed := h.removal.excuse(o, k.built.Repair.Table != nil)
 	switch {
+	case removed != noReason:
+		return removed
 	case o == unwritten && k.remapped:
 		return unsetValues
 	case o == same, o == unwritten:

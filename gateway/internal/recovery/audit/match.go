@@ -19,7 +19,16 @@ type group struct {
 	// first and last bound the batches of the items that have one.
 	first, last record.BatchID
 	timestamp   int64
+	// hashed and stored are empty outside a search. They have the wanted items, and the digests of those
+	// that match a row.
+	hashed []item
+	stored []uint64
 }
+
+// waived counts the rows that may be missing on purpose.
+func (g *group) waived() int64 { return g.count[deleted] + g.count[expired] }
+
+func (g *group) isEmpty() bool { return g.count == [roles]int64{} }
 
 // records counts the records that the source has supplied.
 func (g *group) records() int64 {
@@ -61,7 +70,7 @@ func groups(ctx context.Context, s *sorter, keep func(item) bool, each func(*gro
 		if !keep(it) {
 			return nil
 		}
-		if g != (group{}) && (it.stream != g.stream || it.offset != g.offset) {
+		if !g.isEmpty() && (it.stream != g.stream || it.offset != g.offset) {
 			each(&g)
 			g, same = group{}, [roles]int64{}
 		}
@@ -73,6 +82,12 @@ func groups(ctx context.Context, s *sorter, keep func(item) bool, each func(*gro
 		same[it.role]++
 		g.strange += strangeIn(same)
 		g.count[it.role]++
+		if it.role == wanted && it.rest != "" {
+			g.hashed = append(g.hashed, it)
+		}
+		if min(same[found], same[wanted]) > before && len(g.hashed) > 0 {
+			g.stored = append(g.stored, digest)
+		}
 		g.timestamp = max(g.timestamp, it.timestamp)
 		g.stream, g.offset, g.matched = it.stream, it.offset, g.matched+min(same[found], same[wanted])-before
 		if it.seq > 0 {
@@ -81,7 +96,7 @@ func groups(ctx context.Context, s *sorter, keep func(item) bool, each func(*gro
 		}
 		return nil
 	})
-	if err == nil && g != (group{}) {
+	if err == nil && !g.isEmpty() {
 		each(&g)
 	}
 	return err
@@ -89,7 +104,7 @@ func groups(ctx context.Context, s *sorter, keep func(item) bool, each func(*gro
 
 // strangeIn takes the counts of one digest.
 func strangeIn(same [roles]int64) int64 {
-	if same[wanted] > 0 {
+	if same[wanted]+same[deleted]+same[expired] > 0 {
 		return 0
 	}
 	return same[found]

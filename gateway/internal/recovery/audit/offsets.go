@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/expiry"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 )
@@ -89,22 +90,40 @@ func (c *offsetComparison) expect(ctx context.Context, g given) error {
 	if !c.knowsBatches {
 		it.timestamp = g.Timestamp
 	}
+	as := c.countWaived(g)
 	if len(e.Digests) == 0 {
+		if as != wanted {
+			it.role = as
+		}
 		return c.items.Add(it)
 	}
+	it.rest = c.missing.hashText(g.Record)
 	into := c.items
 	if c.traits.Anonymous {
 		into = c.anonymous
 	}
 	for i := 0; i < len(e.Digests) && err == nil; i++ {
-		it.role = wanted
+		it.role = as
 		it.digest = e.Digests[i]
-		if err = into.Add(it); err == nil && i > 0 {
+		if err = into.Add(it); err == nil && i > 0 && as == wanted {
 			it.role = further
 			err = c.items.Add(it)
 		}
 	}
 	return err
+}
+
+// countWaived returns the role for the rows of a record, and counts the record unless that is wanted.
+func (c *offsetComparison) countWaived(g given) role {
+	switch {
+	case g.isDeleted:
+		c.excused.add(deletedRecord, 1)
+		return deleted
+	case g.age == expiry.Expired:
+		c.excused.add(expiredRecord, 1)
+		return expired
+	}
+	return wanted
 }
 
 // streamOf numbers a record's stream, and widens the stream's span.
@@ -197,6 +216,13 @@ func (st *stream) compares(offset int64) bool { return spans(st.span, offset) &&
 func (c *offsetComparison) judge(st *stream, g *group) {
 	c.noteSurplus(st, g)
 	at := spot{share: st.share, offset: g.offset, timestamp: g.timestamp, batch: g.first}
+	if g.count[deleted] > 0 {
+		st.began = min(st.began, g.offset)
+	}
+	if g.records() == 0 && g.waived() > 0 {
+		c.judgeWaived(g)
+		return
+	}
 	if g.records() == 0 {
 		c.judgeStray(stray{spot: at, count: g.count[found]})
 		return
@@ -205,7 +231,10 @@ func (c *offsetComparison) judge(st *stream, g *group) {
 		st.began = min(st.began, g.offset)
 	}
 	repeats, strangers := c.spareRows(st.share, g)
-	kind := g.atSink(repeats + strangers)
+	kind := g.atSink(repeats + strangers + g.waived())
+	if kind == Absent {
+		c.missing.addOffset(st.share, g)
+	}
 	if kind == "" {
 		c.accept(g, repeats)
 		return
@@ -218,6 +247,14 @@ func (c *offsetComparison) judge(st *stream, g *group) {
 	c.source.noteDamage(kind, at)
 	at.batch = g.last
 	c.source.noteDamage(kind, at)
+}
+
+// judgeWaived takes an offset whose rows are not required.
+func (c *offsetComparison) judgeWaived(g *group) {
+	c.open = nil
+	if g.count[deleted] > 0 && g.count[found] > g.strange {
+		c.excused.add(deletedButPresent, 1)
+	}
 }
 
 // spareRows returns how many further rows an offset may have: from other deliveries of its record,
@@ -240,7 +277,7 @@ func (c *offsetComparison) accept(g *group, repeats int64) {
 		c.equal()
 	}
 	c.excused.add(c.whyRefused, g.count[refused])
-	switch extra := g.count[found] - g.count[wanted]; {
+	switch extra := g.count[found] - g.count[wanted] - g.waived(); {
 	case extra > repeats:
 		c.excused.add(sharedOffset, 1)
 	case extra > 0:
@@ -287,12 +324,12 @@ func (c *offsetComparison) judgeStray(rows stray) {
 }
 
 func (c *offsetComparison) noteSurplus(st *stream, g *group) {
-	if g.records() > 0 {
+	if g.records()+g.waived() > 0 {
 		st.batch = g.last
 	} else if g.offset < st.firstRead {
 		return
 	}
-	if st.batch.Seq > 0 && g.count[found] > g.records()+g.count[further] {
+	if st.batch.Seq > 0 && g.count[found] > g.records()+g.count[further]+g.waived() {
 		c.surplus.add(st.batch)
 	}
 }

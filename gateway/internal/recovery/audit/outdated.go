@@ -60,7 +60,7 @@ func (a *audit) dropOutdated(checks []*Check) error {
 	}
 	for _, s := range a.sinks {
 		for k, v := range now {
-			if err := cmp.Or(restarted, s.epochs[k].checkUnchanged(v, s.Sink)); err != nil && s.Verdict == Differs {
+			if err := cmp.Or(restarted, s.epochs[k].checkUnchanged(v, s.Sink)); err != nil && (s.Verdict == Differs || s.missing != nil) {
 				s.abandon(err)
 			}
 		}

@@ -26,6 +26,9 @@ const (
 	lackedRefusal
 	lackedGap
 	beforeFirstRows
+	deletedRecord
+	expiredRecord
+	deletedButPresent
 
 	// These concern rows that are compared by offset.
 	olderDelivery
@@ -45,6 +48,9 @@ const (
 	uncertainOrder
 	similarKey
 	truncatedByHand
+	expiredKey
+	expiredValues
+	unknownAge
 	strayKey
 	strayOrOlderKey
 
@@ -85,6 +91,13 @@ func (r reason) wording() wording {
 			note:     "The destination is missing records that Kafka has, because they were skipped. `forebay gaps list` shows them.",
 		},
 		beforeFirstRows: {unproved: "records before its first rows"},
+		deletedRecord:   {counted: "Records whose rows were deleted on purpose"},
+		expiredRecord:   {counted: "Records that are older than expiresAfter, not compared"},
+		deletedButPresent: {
+			unproved: "rows that were deleted on purpose and exist again",
+			note: "Rows that were accepted as deleted exist again, for example because a backup was restored. " +
+				"Delete them again, or run `forebay deletions list` and revoke their deletion.",
+		},
 
 		olderDelivery:    {counted: furtherRows, older: true},
 		doubtfulDelivery: {counted: furtherRows, older: true, unproved: "records with further rows"},
@@ -134,6 +147,12 @@ func (r reason) wording() wording {
 		truncatedByHand: {
 			unproved: "absent rows from before a refused truncate",
 			note:     "The sink has refused a truncate event, so the rows from before that event may have been deleted on purpose.",
+		},
+		expiredKey:    {counted: "Keys whose rows are older than expiresAfter, not compared"},
+		expiredValues: {counted: "Rows that lack values from records older than expiresAfter, not compared"},
+		unknownAge: {
+			unproved: "absent rows whose age is unknown",
+			note:     "The records of these rows do not set the column in expiresBy, so the rows may have expired.",
 		},
 		strayKey: {
 			unproved: "rows whose key no record has",

@@ -97,8 +97,10 @@ type Check struct {
 	Equal       int64         `json:"equal"`
 	Differences []*Difference `json:"differences,omitempty"`
 	// Mend has the steps that remove the differences. Commands stand in backquotes.
-	Mend  []string `json:"mend,omitempty"`
-	Notes []string `json:"notes,omitempty"`
+	Mend []string `json:"mend,omitempty"`
+	// IfDeliberate has the alternatives to those steps for rows that are missing on purpose.
+	IfDeliberate []string `json:"ifDeliberate,omitempty"`
+	Notes        []string `json:"notes,omitempty"`
 	// Unproved lists what may be wrong, though it was not found to differ.
 	Unproved []*Unproved `json:"unproved,omitempty"`
 	// Older is true if rows or batches were left out because they precede the sink's range.

@@ -1,12 +1,14 @@
 package audit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/internal/api"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/sinks/mapping"
@@ -39,6 +41,10 @@ type sinkCheck struct {
 	byPartition map[partition]*share
 	// batches holds the compared batches, if the source knows them.
 	batches map[record.BatchID]bool
+
+	removals removals
+	// missing is nil unless the audit is a search for missing rows.
+	missing *missingRecords
 
 	// held has the records that wait for [readback.Abilities.Prefetch].
 	held heldRecords
@@ -81,21 +87,23 @@ func (s *sinkCheck) openDestination(ctx context.Context) error {
 		return err
 	}
 	s.abilities = readback.AbilitiesOf(s.reader)
+	s.missing = s.audit.search.begin(s)
 	s.audit.live.assumeColumns(s.abilities)
 	s.held.needsPrefetch = s.abilities.NeedsPrefetch
 	s.held.prefetch = s.abilities.Prefetch
 	if keyed := s.abilities.Keyed; keyed != nil {
 		s.comparison = newKeyComparison(s, keyed)
-		return nil
+		return s.readRemovals(ctx)
 	}
 	s.comparison = newOffsetComparison(s)
-	return s.checkTopics()
+	return cmp.Or(s.checkTopics(), s.readRemovals(ctx))
 }
 
 func (s *sinkCheck) close() {
 	if s.comparison != nil {
 		s.comparison.close()
 		s.reader.Close()
+		s.missing.close()
 	}
 }
 
@@ -156,6 +164,7 @@ func (s *sinkCheck) compare(ctx context.Context) error {
 	s.traits = s.currentTraits()
 	s.Notes = slices.Concat(s.traits.Notes, s.Notes)
 	s.noteUnsetColumns()
+	s.noteExpiry()
 	s.excused.addTo(s.Check, rangeUnit(s.audit.FromKafka))
 	for _, what := range s.traits.Unproved {
 		s.unproved(what)
@@ -171,6 +180,9 @@ func (s *sinkCheck) compare(ctx context.Context) error {
 		return errRewinding
 	}
 	s.source.advise()
+	if s.has(Absent) {
+		s.IfDeliberate = api.IfDeliberate(s.Sink, s.audit.FromKafka)
+	}
 	return nil
 }
 
@@ -192,6 +204,9 @@ func (s *sinkCheck) abandon(err error) {
 // supply passes a record to the comparison, now or before the next flush of the held records.
 func (s *sinkCheck) supply(ctx context.Context, g given) error {
 	if err := s.audit.live.pace(ctx); err != nil {
+		return err
+	}
+	if err := s.removals.classify(ctx, &g); err != nil {
 		return err
 	}
 	return s.held.add(ctx, s.comparison, g)

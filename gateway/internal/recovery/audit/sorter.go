@@ -18,6 +18,8 @@ const (
 	filtered             // a record that today's filter leaves out
 	refused              // a record that today's mapping refuses
 	further              // stands beside each wanted row of a record but the first
+	deleted              // a row that an operator has deleted on purpose
+	expired              // a row that is older than expiresAfter
 	roles
 )
 
@@ -43,7 +45,7 @@ type item struct {
 	role   role
 	// timestamp is set for a record without a batch.
 	timestamp int64
-	// rest has the further parts of an item with a key.
+	// rest has the further parts of an item with a key, or else the hash of its record during a search.
 	rest string
 }
 

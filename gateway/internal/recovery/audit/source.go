@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 
+	"forebay/gateway/internal/delivery/expiry"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/sinks"
@@ -135,6 +136,9 @@ type given struct {
 	// earlier is true for a record from just before the range. It counts as later, because its lane
 	// may have delivered it after a record of another lane that is in the range.
 	earlier bool
+	// isDeleted and age say whether the record's rows may be missing on purpose.
+	isDeleted bool
+	age       expiry.Age
 }
 
 // spot names a record for a repair, which finds it by its batch in the log or by its timestamp in Kafka.

@@ -27,7 +27,8 @@ func (k *keyComparison) compareTotals(ctx context.Context) error {
 	if k.detached() {
 		return errors.New("running totals cannot be verified until the sink's backfill has finished")
 	}
-	if k.past || k.holes || k.takenOver || k.excused.has(forgottenRefusals) {
+	hasAll := !k.past && !k.holes && !k.takenOver && !k.excused.has(forgottenRefusals)
+	if !hasAll && k.missing == nil { // a search needs only the keys
 		return k.errPartialHistory()
 	}
 	before, err := k.marks(ctx)
@@ -71,6 +72,9 @@ type totalsHistory struct {
 }
 
 func (h *totalsHistory) add(c *change, sh *share) {
+	if !h.takes(c, sh) {
+		return
+	}
 	h.totals.add(c)
 	if c.later && !c.certain {
 		h.hasLater = true
@@ -87,7 +91,7 @@ func (h *totalsHistory) add(c *change, sh *share) {
 // judgeAllTotals is judgeAll for running totals.
 func (k *keyComparison) judgeAllTotals(ctx context.Context) error {
 	step := k.audit.counter("comparing the totals of sink " + k.Sink)
-	var h totalsHistory
+	h := totalsHistory{keyHistory: keyHistory{missing: k.missing}}
 	add := func(it item) {
 		step()
 		if it.role == found {
@@ -98,8 +102,8 @@ func (k *keyComparison) judgeAllTotals(ctx context.Context) error {
 		}
 	}
 	err := eachKey(ctx, k.items, add, func(hasAlike bool) error {
-		err := k.judgeTotals(&h, hasAlike)
-		h = totalsHistory{}
+		err := cmp.Or(k.missing.endKey(&h.keyHistory, hasAlike), k.judgeTotals(&h, hasAlike))
+		h = totalsHistory{keyHistory: keyHistory{missing: k.missing}}
 		return err
 	})
 	if err != nil {
@@ -110,9 +114,7 @@ func (k *keyComparison) judgeAllTotals(ctx context.Context) error {
 
 func (k *keyComparison) judgeTotals(h *totalsHistory, hasAlike bool) error {
 	if h.last == nil {
-		if h.row != nil && !h.hasLater {
-			k.judgeStray(&h.keyHistory, hasAlike)
-		}
+		k.judgeUnwritten(&h.keyHistory, hasAlike)
 		return nil
 	}
 	o := rowRepeated

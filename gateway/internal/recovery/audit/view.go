@@ -1,6 +1,8 @@
 package audit
 
 import (
+	"context"
+
 	"forebay/gateway/internal/delivery/logpoint"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/recovery/waltool"
@@ -53,6 +55,7 @@ type laneDeliveries interface {
 
 type batchReader interface {
 	selection.Log
+	ReadParked(ctx context.Context, id uint64) (record.Parked, *record.Record, error)
 	Close()
 }
 
@@ -92,7 +95,7 @@ func (l liveLane) RefusedIn(sink string, seq uint64) (refused func(record.Record
 	return func(id record.RecordID) bool { return ids[id] }, known
 }
 
-type liveReader struct{ selection.Log }
+type liveReader struct{ *replicate.Lane }
 
 func (liveReader) Close() {}
 

@@ -137,6 +137,29 @@ func (r *BatchReader) ReadLetters(ctx context.Context, seq uint64, sink string, 
 	return err
 }
 
+// ReadParked returns a copy of a parked record, without the headers that say why it was refused.
+func (r *BatchReader) ReadParked(ctx context.Context, id uint64) (_ record.Parked, found *record.Record, _ error) {
+	ref, isParked := r.view.ParkedRecord(id)
+	if !isParked {
+		return ref.Parked, nil, fmt.Errorf("parked record %d: %w", id, record.ErrReleased)
+	}
+	block, err := ref.Block(r.fetcher(ctx))
+	if err != nil {
+		return ref.Parked, nil, err
+	}
+	err = decode(&r.decoder, blockAt{ref.Indexes[0], block}, nil, func(rec *record.Record) error {
+		if rec.Offset == ref.Record.Offset && record.IDOf(rec) == ref.Record {
+			found = record.Clone(rec)
+			found.Topic = ref.Record.Topic
+		}
+		return nil
+	})
+	if err == nil && found == nil {
+		err = fmt.Errorf("the entries of parked record %d do not contain it", id)
+	}
+	return ref.Parked, found, err
+}
+
 func (r *BatchReader) readParcel(ctx context.Context, p state.Parcel, fn func(*record.Record) error) error {
 	r.entry = p.Index
 	return p.Read(r.fetcher(ctx), &r.decoder, r.view.Form.Lane, fn)

@@ -10,9 +10,11 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/deletions"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/recovery/audit"
+	"forebay/internal/api"
 )
 
 // sink is the audit of one sink. This file follows its settings and its state in the lanes, plan.go
@@ -198,9 +200,9 @@ func (s *sink) followTarget(w *world) {
 }
 
 // followFinding narrows the doubt to what can still be verified, and ends a finding that a backfill
-// has replaced.
+// has replaced or that an operator has accepted.
 func (s *sink) followFinding(w *world, h *history) {
-	if s.Finding != nil && s.isBackfilled(w) {
+	if s.Finding != nil && (s.isBackfilled(w) || s.isAccepted(w)) {
 		s.clearFinding()
 	}
 	if s.Doubt == nil {
@@ -219,6 +221,17 @@ func (s *sink) followFinding(w *world, h *history) {
 	if s.Doubt.isEmpty() {
 		s.Doubt = nil
 	}
+}
+
+// isAccepted reports whether an operator has accepted all missing rows since a finding that can no longer
+// be checked. A confirmation decides about any other finding.
+func (s *sink) isAccepted(w *world) bool {
+	hasOtherKind := slices.ContainsFunc(s.Finding.Differences, func(d difference) bool { return d.Kind != audit.Absent })
+	if !s.Finding.Expired || s.Doubt != nil || hasOtherKind {
+		return false
+	}
+	stored, err := deletions.Read(w.lanes[0], s.name)
+	return err == nil && slices.ContainsFunc(stored.All(), func(d api.Deletion) bool { return !d.Partial && d.At.After(s.Finding.FoundAt) })
 }
 
 // isBackfilled reports whether a backfill since the finding has delivered its records again.
