@@ -22,6 +22,7 @@ import (
 func (p *program) adoptCommand() *cobra.Command {
 	var (
 		path, from string
+		exported   string
 		dryRun     bool
 		output     output
 		run        adopt.Command
@@ -56,6 +57,11 @@ the command is interrupted, run it again.`,
 			if run.From, err = adoptFrom(from); err != nil {
 				return usageError{fmt.Errorf("--from: %w (oldest is also accepted)", err)}
 			}
+			if exported != "" {
+				if run.Deletions, err = adopt.ReadDeletions(exported); err != nil {
+					return fmt.Errorf("--deletions: %w", err)
+				}
+			}
 			if run.File, err = p.readConfig(path); err != nil {
 				return err
 			}
@@ -66,6 +72,7 @@ the command is interrupted, run it again.`,
 	output.register(c)
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "show where each sink would resume, without changing anything")
 	c.Flags().StringVar(&from, "from", "", "start sinks that have no stored positions at this record `TIME`, or at \"oldest\"")
+	c.Flags().StringVar(&exported, "deletions", "", "keep the accepted deletions in this `FILE`, which \"forebay deletions export\" has written")
 	c.Flags().BoolVar(&run.AcceptRepeats, "accept-repeats", false, "proceed even if records may be delivered twice")
 	c.Flags().BoolVar(&run.AcceptMissing, "accept-missing", false, "proceed even if records may be missing")
 	return c
@@ -142,6 +149,11 @@ func adoptionTable(t *terminal.Table, plan *adopt.Plan) {
 	}
 	if len(plan.Missing)+len(plan.Repeats)+len(plan.Notes) == 0 {
 		t.Line("No records will be lost or duplicated.")
+	}
+	for _, s := range plan.Sinks {
+		if len(s.Deletions) > 0 {
+			t.Line("The new log keeps %s of sink %s.", display.Count(len(s.Deletions), "accepted deletion"), s.Name)
+		}
 	}
 	for _, text := range plan.Advice {
 		t.Wrapped("advice   ", text)

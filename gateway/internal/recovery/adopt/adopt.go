@@ -21,6 +21,7 @@ import (
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/recovery/waltool"
+	"forebay/internal/api"
 	"forebay/internal/storage/datadir"
 	"forebay/receiver"
 )
@@ -33,6 +34,8 @@ type Command struct {
 	From time.Time
 	// AcceptRepeats and AcceptMissing are the operator's consent to the Plan's lists.
 	AcceptRepeats, AcceptMissing bool
+	// Deletions is an export of the old log's accepted deletions, or nil.
+	Deletions *api.Deletions
 	// Survey asks a receiver's Kafka. at is receiver.Config.StartAt.
 	Survey  func(ctx context.Context, from config.Source, at time.Time) (receiver.Survey, error)
 	OpenLog waltool.LogOpener
@@ -172,6 +175,11 @@ func (c *Command) savedPlan() (*Plan, error) {
 	case plan.Lanes != lanesOf(c.File):
 		return nil, fmt.Errorf("the interrupted adoption creates %d lanes, but the configuration now specifies %d: finish the adoption with the previous configuration",
 			plan.Lanes, lanesOf(c.File))
+	}
+	if c.Deletions != nil { // the first run may have lacked the export
+		if err := plan.addDeletions(c.Deletions.Sinks); err != nil {
+			return nil, err
+		}
 	}
 	// An operator may give up a sink that keeps the adoption from ending.
 	plan.Sinks = slices.DeleteFunc(plan.Sinks, func(s SinkPlan) bool {

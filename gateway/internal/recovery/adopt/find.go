@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/config"
+	"forebay/internal/api"
 	"forebay/receiver"
 )
 
@@ -22,12 +23,14 @@ type findings struct {
 	destinations []*destination             // by name
 	kafka        map[string]receiver.Survey // by receiver
 	present      presentLog
+	// exported is nil unless the operator has supplied the old log's deletions.
+	exported *api.Deletions
 	// term and batch are the highest that any destination had before the fence.
 	term, batch uint64
 }
 
 func (c *Command) find(ctx context.Context) (*findings, error) {
-	f := &findings{file: c.File, now: time.Now(), timed: !c.From.IsZero()}
+	f := &findings{file: c.File, now: time.Now(), timed: !c.From.IsZero(), exported: c.Deletions}
 	for _, name := range slices.Sorted(maps.Keys(c.File.Sinks)) {
 		c.Step("reading the stored progress of sink " + name)
 		d, err := c.readDestination(ctx, name)

@@ -50,7 +50,9 @@ func (c *Command) makeLane(dir *datadir.Dir, plan *Plan, lane uint32) error {
 	}))
 	e.addNumbers(now)
 	e.addOffsets()
-	e.addSinks()
+	if err := e.addSinks(); err != nil {
+		return err
+	}
 	if lane == 0 {
 		e.set(positions.GivenUpValues(plan.givenUp(now))...)
 	}
@@ -129,7 +131,7 @@ func (e *firstEntries) addOffsets() {
 	}
 }
 
-func (e *firstEntries) addSinks() {
+func (e *firstEntries) addSinks() error {
 	for _, s := range e.plan.Sinks {
 		e.add(state.EncodeAll(state.SinkAdd{Name: s.Name, Destination: s.Destination, At: e.at}))
 		for generation := range s.Generation {
@@ -139,5 +141,11 @@ func (e *firstEntries) addSinks() {
 		maps.DeleteFunc(ahead, func(p positions.Partition, at record.Position) bool { return at.Next <= e.plan.Offsets[p].Next })
 		e.set(positions.AdoptedValues(s.Name, ahead)...)
 		e.set(destinations.AdoptedValues(e.config, s.Name, s.Destination, e.plan.FirstBatch, s.MarkedLanes > 0)...)
+		deleted, err := e.plan.deletionValues(&s, e.lane)
+		if err != nil {
+			return err
+		}
+		e.set(deleted...)
 	}
+	return nil
 }

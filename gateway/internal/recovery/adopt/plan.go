@@ -73,6 +73,8 @@ type SinkPlan struct {
 	Behind int64 `json:"behind"`
 	// MarkedLanes counts the old and new lanes whose marks are rewritten.
 	MarkedLanes uint32 `json:"markedLanes"`
+	// Deletions are the accepted deletions that the new log keeps.
+	Deletions []api.Deletion `json:"deletions,omitempty"`
 }
 
 // ofLane returns a copy of the offsets of one of the new lanes.
@@ -135,6 +137,9 @@ func (f *findings) plan() (*Plan, error) {
 	p.Earlier = f.present.givenUp(f.now)
 	p.reportRefused()
 	p.reportPosts()
+	if err := p.keepDeletions(); err != nil {
+		return nil, err
+	}
 	return p.Plan, nil
 }
 
