@@ -26,7 +26,11 @@ const auditPatience = 15 * time.Second
 
 // auditFlags are the flags of audit.
 type auditFlags struct {
-	path, since, sink string
+	path, since string
+	// sinks has every --sink, and sink is the last one.
+	sinks             []string
+	sink              string
+	accept            acceptFlags
 	output            output
 	strict, fromKafka bool
 	delivered, json   bool
@@ -55,7 +59,7 @@ back from each sink's destination. Use it to find missing, duplicate or
 incorrect records, for example after a crash or a repair. The expected values
 are computed with the current mapping.
 
-An audit changes nothing. Run it on the machine of any node, as a user who can
+An audit changes no data. Run it on the machine of any node, as a user who can
 read the data directory. The node can be running or stopped.
 
 With --from-kafka, the audit compares Kafka directly with the destinations, as
@@ -65,6 +69,10 @@ on both sides of an adoption.
 With --source, the audit compares a PostgreSQL or MySQL copy with the database
 that Debezium captures, while both keep changing. It rechecks a differing row
 after the pipeline has caught up, and prints the SQL that repairs the copy.
+
+With --accept-deleted, the audit counts the records whose rows are missing. Add
+--apply to record that those rows were deleted on purpose. Later audits then
+pass, and no repair restores the rows. It examines both the log and Kafka.
 
 Each topic and each sink receives one verdict: equal, differs or not checkable.
 For each difference, the report lists the offsets and the command that repairs
@@ -86,7 +94,10 @@ covers only the records that the gateway has already read.`,
   forebay audit -c forebay.toml --from-kafka --strict
 
   # Compare a copy with its source database
-  forebay audit -c forebay.toml --source postgres://audit@db/shop --strict`,
+  forebay audit -c forebay.toml --source postgres://audit@db/shop --strict
+
+  # Record that the missing rows of two sinks were deleted on purpose
+  forebay audit -c forebay.toml --accept-deleted --sink orders --sink users --apply`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 || (len(args) == 1 && c.Flags().Changed("sink")) {
 				return wrongArguments(c, "at most one sink")
@@ -97,6 +108,9 @@ covers only the records that the gateway has already read.`,
 			if len(args) == 1 {
 				_ = c.Flags().Set("sink", args[0]) // any text is valid
 			}
+			if len(f.sinks) > 0 {
+				f.sink = f.sinks[len(f.sinks)-1]
+			}
 			return p.audit(c, &f)
 		},
 	}
@@ -105,7 +119,8 @@ covers only the records that the gateway has already read.`,
 	c.Flags().BoolVar(&f.json, "json", false, "the same as --output json")
 	f.source.register(c)
 	c.Flags().StringVar(&f.since, "since", "oldest", "`WHERE` to start: oldest, a time, a duration before now, or one batch ID per lane")
-	c.Flags().StringVar(&f.sink, "sink", "", "audit only the sink with this `NAME`, and its topics")
+	c.Flags().StringArrayVar(&f.sinks, "sink", nil, "audit only the sink with this `NAME`, and its topics (repeatable with --accept-deleted)")
+	f.accept.register(c)
 	c.Flags().BoolVar(&f.fromKafka, "from-kafka", false, "compare Kafka directly with the sinks, including records older than the log")
 	c.Flags().BoolVar(&f.strict, "strict", false, "exit with 6 if anything cannot be verified")
 	c.Flags().BoolVar(&f.delivered, "delivered", false, "verify only the records that the gateway has already read from Kafka")
@@ -114,7 +129,7 @@ covers only the records that the gateway has already read.`,
 }
 
 func (p *program) audit(c *cobra.Command, f *auditFlags) error {
-	if err := f.source.validate(c); err != nil {
+	if err := cmp.Or(f.source.validate(c), f.accept.validate(c)); err != nil {
 		return err
 	}
 	if f.json {
@@ -134,8 +149,10 @@ func (p *program) audit(c *cobra.Command, f *auditFlags) error {
 	if err != nil {
 		return err
 	}
-	if _, ok := file.Sinks[f.sink]; !ok && c.Flags().Changed("sink") {
-		return usageError{fmt.Errorf("--sink must be one of the sinks in %s: %s", f.path, strings.Join(slices.Sorted(maps.Keys(file.Sinks)), ", "))}
+	for _, name := range f.chosenSinks() {
+		if _, ok := file.Sinks[name]; !ok {
+			return usageError{fmt.Errorf("--sink must be one of the sinks in %s: %s", f.path, strings.Join(slices.Sorted(maps.Keys(file.Sinks)), ", "))}
+		}
 	}
 	if f.source.dsn != "" {
 		return p.auditSource(c, f, file)
@@ -144,6 +161,9 @@ func (p *program) audit(c *cobra.Command, f *auditFlags) error {
 	cfg := audit.Config{
 		File: file, Since: since, SinceStated: c.Flags().Changed("since"), Sink: f.sink,
 		FromKafka: f.fromKafka, Delivered: f.delivered, Kafka: topicinfo.KafkaReader, Progress: progress.Showf,
+	}
+	if f.accept.isWanted {
+		return p.acceptDeleted(c, f, cfg, progress)
 	}
 	cfg.Wait = f.wait
 	if f.strict && !c.Flags().Changed("wait") {
@@ -195,6 +215,9 @@ func auditTable(t *terminal.Table, report *audit.Report) {
 		}
 		for _, step := range check.Mend {
 			t.Wrapped("  repair: ", step)
+		}
+		for _, text := range check.IfDeliberate {
+			t.Wrapped("  or: ", text)
 		}
 	}
 	t.Line("\n%d equal, %d different, %d not checkable. Rows were compared using the current mapping.",

@@ -9,7 +9,7 @@ func (p *program) addCommands(root *cobra.Command) {
 	addTask(root, "Run", p.runCommand(), p.healthCommand(), p.drainCommand(), p.receiverCommand(), p.operatorCommand())
 	addTask(root, "Monitor", p.statusCommand(), p.lagCommand(), p.batchesCommand(), p.tailCommand(), p.traceCommand(), p.auditCommand())
 	addTask(root, "Repair and reprocess",
-		p.sinksCommand(), p.parkedCommand(), p.gapsCommand(), p.offsetsCommand(), p.replayCommand(), p.walCommand())
+		p.sinksCommand(), p.parkedCommand(), p.gapsCommand(), p.deletionsCommand(), p.offsetsCommand(), p.replayCommand(), p.walCommand())
 	addTask(root, getHelp, p.supportCommand(), p.versionCommand(), manCommand())
 	root.SetHelpCommand(helpCommand(root))
 	root.SetHelpCommandGroupID(getHelp)

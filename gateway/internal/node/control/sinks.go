@@ -10,6 +10,7 @@ import (
 	"context"
 	"log/slog"
 	"strings"
+	"sync"
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/delivery/backfill"
@@ -23,7 +24,7 @@ import (
 )
 
 // Sinks pauses, resumes, rewinds, detaches and removes sinks, and skips the records that block them.
-// All fields are required.
+// All exported fields are required.
 type Sinks struct {
 	Lanes    *lanes.Set
 	InForce  *inforce.Config
@@ -33,6 +34,9 @@ type Sinks struct {
 	// Disk returns the free space and the size of all logs, with their limits.
 	Disk   func() replicate.Disk
 	Logger *slog.Logger
+
+	// deletionsMu keeps two changes of a sink's deletions from overwriting each other.
+	deletionsMu sync.Mutex
 }
 
 // sinkLane runs the operations of [Sinks] on the leader of one lane.
@@ -52,7 +56,7 @@ func (ops *Sinks) router() lanes.Router[sinkLane] {
 
 // Serve offers the operations to the other nodes.
 func (ops *Sinks) Serve() {
-	ops.router().Serve(pauseSink, previewResume, rewindSink, removeSink, skipRecord, detachSink, dismissWarnings)
+	ops.router().Serve(pauseSink, previewResume, rewindSink, removeSink, skipRecord, detachSink, dismissWarnings, listDeletions, acceptDeletion, revokeDeletion)
 }
 
 func unknownSink(lane *replicate.Lane, name string) error {

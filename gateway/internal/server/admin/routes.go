@@ -68,6 +68,7 @@ func routes(o Options, g *guard) []Route {
 		skipRoutes(o.Node),
 		detachRoutes(o.Node),
 		dismissRoutes(o.Node),
+		deletionRoutes(o.Node),
 		parkedRoutes(o.Node),
 		intakeRoutes(o.Node),
 		offsetRoutes(o.Node),
