@@ -18,7 +18,7 @@ func (s *story) judgeContinuousAudit() {
 	var verified []*sink
 	for _, k := range s.sinks {
 		isComparable := k.kind != requests && !k.takesPosts // no column distinguishes a post from Kafka's record
-		if isComparable && !k.givenUp && !s.blocked[k.name()] && s.isRight(k) && s.awaitVerdict(k) {
+		if isComparable && !k.givenUp && !s.blocked[k.name()] && s.isRight(k) && len(s.rows(k)) > 0 && s.awaitVerdict(k) {
 			verified = append(verified, k)
 		}
 	}

@@ -1,9 +1,7 @@
 package recoverytest
 
 import (
-	"bytes"
 	"database/sql"
-	"encoding/csv"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -68,20 +66,20 @@ func (d database) truncate(table kind) {
 	}
 }
 
-func (d database) rows(table kind) (all []row) {
-	found, err := d.db.QueryContext(d.t.Context(), fmt.Sprintf("SELECT id, seq, total, note FROM %s WHERE id < %d", table, firstForeignID))
+func (d database) rows(table kind) (all []placedRow) {
+	found, err := d.db.QueryContext(d.t.Context(), fmt.Sprintf("SELECT id, seq, total, note, coalesce(made, '') FROM %s WHERE id < %d", table, firstForeignID))
 	must(d.t, err)
 	defer found.Close()
 	for found.Next() {
-		var r row
-		must(d.t, found.Scan(&r.ID, &r.Seq, &r.Total, &r.Note))
+		var r placedRow
+		must(d.t, found.Scan(&r.ID, &r.Seq, &r.Total, &r.Note, &r.Made))
 		if table == totals {
 			r.Note = "" // it is that of whichever lane came first
 		}
 		all = append(all, r)
 	}
 	must(d.t, found.Err())
-	return sorted(all)
+	return all
 }
 
 func batchFiles(t *testing.T, dir string) []string {
@@ -91,30 +89,41 @@ func batchFiles(t *testing.T, dir string) []string {
 	return names
 }
 
-func rowsOfFiles(t *testing.T, dir string) (all []row) {
+func rowsOfFiles(t *testing.T, dir string) (all []placedRow) {
 	t.Helper()
 	for _, name := range batchFiles(t, dir) {
-		text, err := os.ReadFile(name)
-		must(t, err)
-		lines, err := csv.NewReader(bytes.NewReader(text)).ReadAll()
-		must(t, err)
-		for _, line := range lines {
-			if line[0] == "total" {
-				continue
+		for _, line := range linesOf(t, name) {
+			if r, isRow := rowOfLine(t, line); isRow {
+				all = append(all, r)
 			}
-			var r placedRow
-			_, err := fmt.Sscan(strings.Join(line, " "), &r.Total, &r.Part, &r.Pos, &r.ID, &r.Seq, &r.Note)
-			must(t, err)
-			all = append(all, r.row)
 		}
 	}
-	return sorted(all)
+	return all
+}
+
+func linesOf(t *testing.T, file string) []string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	must(t, err)
+	return slices.Collect(strings.Lines(string(text)))
+}
+
+// rowOfLine relies on values that need no quotes.
+func rowOfLine(t *testing.T, line string) (r placedRow, isRow bool) {
+	t.Helper()
+	if strings.HasPrefix(line, "total") {
+		return r, false
+	}
+	_, err := fmt.Sscan(strings.ReplaceAll(line, ",", " ")+" none", &r.Total, &r.Part, &r.Pos, &r.ID, &r.Seq, &r.Note, &r.Made)
+	must(t, err)
+	return r, true
 }
 
 type placedRow struct {
 	row
 	Part int32
 	Pos  int64
+	Made string
 }
 
 // service takes the requests of the http sink. That is at-least-once, so equal rows count as one.
@@ -136,13 +145,15 @@ func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *service) rows() (all []row) {
+func (s *service) rows() (all []placedRow) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range s.got {
-		all = append(all, r.row)
+		if r = (placedRow{row: r.row}); !slices.Contains(all, r) {
+			all = append(all, r)
+		}
 	}
-	return slices.Compact(sorted(all))
+	return all
 }
 
 func (s *service) delete(spans []api.RewoundPartition) {

@@ -52,8 +52,11 @@ func (o operator) share() {
 	o.t.Log("event:", k.foreign.what, "in", table)
 }
 
-// settledRows returns the rows that no record deletes.
+// settledRows returns the rows that no record deletes, and that no first delivery resets.
 func (o operator) settledRows() []row {
+	if o.sink.kind == debezium && o.blocked[o.sink.name()] {
+		return nil
+	}
 	return slices.DeleteFunc(o.rows(o.sink), func(r row) bool {
 		return o.sink.kind == debezium && slices.ContainsFunc(o.source.history, func(c change) bool { return c.id == r.ID && c.op == "d" })
 	})

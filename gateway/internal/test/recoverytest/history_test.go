@@ -12,9 +12,11 @@ import (
 // postedTopic is the name under which the sinks receive the posts.
 const postedTopic = "web:users"
 
-// model returns the rows that a sink should have.
+// model returns the rows that a sink must have. It omits those that may have expired.
 func (s *story) model(k *sink) []row {
-	return k.kind.model(slices.DeleteFunc(slices.Clone(s.source.history), func(c change) bool { return c.isPosted && !k.takesPosts }))
+	isOmitted := func(c change) bool { return (c.isPosted && !k.takesPosts) || k.erased[c.seq] }
+	rows := k.kind.model(slices.DeleteFunc(slices.Clone(s.source.history), isOmitted))
+	return slices.DeleteFunc(rows, func(r row) bool { return k.expires && s.source.history[r.Seq-1].isOld })
 }
 
 // post sends a newer value for a user over HTTP. Only a sound sink receives one, because a later
@@ -29,24 +31,26 @@ func (s *story) post() {
 	c = s.source.last[c.id]
 	c.seq, c.total, c.isPosted = len(s.source.history)+1, 1+s.rand.IntN(90), true
 	s.t.Logf("event: the post %+v", c)
-	body := fmt.Sprintf(`{"seq":%d,"id":%d,"total":%d,"note":%q}`, c.seq, c.id, c.total, c.email)
-	await.Success(s.t, "a post", func() error {
-		request, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, "http://"+s.gateway.nodes[0].web+"/topics/users", strings.NewReader(body))
-		must(s.t, err)
-		request.Header.Set("Idempotency-Key", fmt.Sprint(c.seq))
-		response, err := http.DefaultClient.Do(request)
-		if err != nil {
-			return err
-		}
-		defer response.Body.Close()
-		if response.StatusCode >= http.StatusMultipleChoices {
-			return fmt.Errorf("status %s", response.Status)
-		}
-		return nil
-	})
+	body := fmt.Sprintf(`{"seq":%d,"id":%d,"total":%d,"note":%q,"made":%q}`, c.seq, c.id, c.total, c.email, c.made())
+	await.Success(s.t, "a post", func() error { return s.gateway.post(fmt.Sprint(c.seq), body) })
 	s.source.history = append(s.source.history, c)
 	s.source.sent++
 	s.settle()
+}
+
+func (g *gateway) post(idempotencyKey, body string) error {
+	request, err := http.NewRequestWithContext(g.t.Context(), http.MethodPost, "http://"+g.nodes[0].web+"/topics/users", strings.NewReader(body))
+	must(g.t, err)
+	request.Header.Set("Idempotency-Key", idempotencyKey)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode >= http.StatusMultipleChoices {
+		return fmt.Errorf("status %s", response.Status)
+	}
+	return nil
 }
 
 // compact leaves only the last record of each key in Kafka.

@@ -107,6 +107,7 @@ func (o operator) attempt(line string) said {
 	s := o.gateway.types(line)
 	o.settle()
 	o.checkForeignData()
+	o.checkStillGone(o.sink)
 	refused := strings.Contains(s.errs, "nothing was changed") || find("(nothing to (rewind|backfill))", s.errs) != ""
 	// After an accepted gap, a record that the sink has never received may conflict with a row.
 	staysBlocked := stopped && o.thinned && o.sink.kind == uniques && strings.Contains(s.errs, "stopped before the repair was complete")
@@ -170,7 +171,7 @@ func (o operator) apply() bool {
 		split := strings.Contains(s.errs, "several lanes")
 		// The operator knows that the table has no rows but those of this log.
 		if !o.sink.olderThanLog && !split {
-			next = cmp.Or(next, find("(?:rewrite all rows of the range|does not produce the row's key).*`([^`]+)`", s.errs))
+			next = cmp.Or(next, find("(?:rewrite all rows of the range|does not produce the row's key|no DELETE can spare).*`([^`]+)`", s.errs))
 		}
 		switch {
 		case s.code == 0 && !strings.Contains(s.out, "--with-refused"):

@@ -64,6 +64,10 @@ type sink struct {
 	// backfills sets the key backfill. slow sets a maxRate, so that a mishap meets a backfill.
 	backfills, slow bool
 	takesPosts      bool
+	// expires sets expiresAfter.
+	expires bool
+	// erased has the changes whose rows an operator has erased, and removed those that have expired, by seq.
+	erased, removed map[int]bool
 	// foreign is nil except during some repairs.
 	foreign *foreignData
 
@@ -116,6 +120,9 @@ func (s *sink) mapping() string {
 		return strings.ReplaceAll(fmt.Sprintf(`{ unwrap = "debezium", when = %q, columns = [%s] }`, when, columns), "R.", "row.")
 	}
 	columns += column("id", id) + column("seq", seq) + column("note", "string(R.note)")
+	if s.expires {
+		columns += column("made", "string(R.made)")
+	}
 	return strings.ReplaceAll(fmt.Sprintf("{ when = %q, columns = [%s] }", when, columns), "R.", "json(value).")
 }
 
@@ -134,7 +141,7 @@ func (k kind) tableKeys() string {
 }
 
 func (k kind) createTable() string {
-	columns := "id bigint, seq bigint NOT NULL, total bigint NOT NULL CHECK (total < 1000000000), note varchar(40), part bigint, pos bigint, theirs varchar(40)"
+	columns := "id bigint, seq bigint NOT NULL, total bigint NOT NULL CHECK (total < 1000000000), note varchar(40), part bigint, pos bigint, theirs varchar(40), made varchar(40)"
 	if k != inserts {
 		columns += ", PRIMARY KEY (id)"
 	}

@@ -24,6 +24,18 @@ type change struct {
 	op, body string
 	// isPosted is true for a change that arrives over HTTP instead.
 	isPosted bool
+	// isOld is true if the change's column made is older than any expiresAfter.
+	isOld bool
+}
+
+// The values of the column made.
+const longAgo, farAhead = "2001-01-01T00:00:00Z", "2999-01-01T00:00:00Z"
+
+func (c change) made() string {
+	if c.isOld {
+		return longAgo
+	}
+	return farAhead
 }
 
 // source is the application that writes to Kafka.
@@ -106,7 +118,7 @@ func (s *source) work() {
 }
 
 func (s *source) draw() change {
-	c := change{seq: len(s.history) + 1, id: s.rand.IntN(users), total: 1 + s.rand.IntN(90), op: "u"}
+	c := change{seq: len(s.history) + 1, id: s.rand.IntN(users), total: 1 + s.rand.IntN(90), op: "u", isOld: s.rand.IntN(4) == 0}
 	taken := map[string]bool{"": true}
 	for id, other := range s.last {
 		taken[other.email] = id != c.id
@@ -166,7 +178,7 @@ func (s *source) poison() {
 }
 
 func (s *source) send(c change, total string) {
-	fields := fmt.Sprintf(`"seq":%d,"id":%d,"total":%s`, c.seq, c.id, total)
+	fields := fmt.Sprintf(`"seq":%d,"id":%d,"total":%s,"made":%q`, c.seq, c.id, total, c.made())
 	if c.op == "u" {
 		c.body = "__debezium_unavailable_value"
 	}

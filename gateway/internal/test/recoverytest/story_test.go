@@ -35,6 +35,8 @@ type story struct {
 	compactKafka func()
 	// These say what has happened so far.
 	poisoned, moved, recreated, adopted, released, compacted bool
+	// hasExport is true once the operator has saved the accepted deletions.
+	hasExport bool
 	// thinned is true once Kafka may lack some records of the sinks.
 	thinned bool
 	// recreationSeenBy is a time by which the gateway had noticed the latest recreation of the topics.
@@ -63,12 +65,13 @@ func newStory(t *testing.T, seed int, on servers) *story {
 }
 
 func (s *story) drawSink(policies ...string) *sink {
-	k := &sink{kind: s.unused[0], policy: pick(s.rand, policies)}
+	k := &sink{kind: s.unused[0], policy: pick(s.rand, policies), erased: map[int]bool{}, removed: map[int]bool{}}
+	k.expires = k.kind != totals && k.kind != requests && s.rand.IntN(3) == 0
 	s.unused = s.unused[1:]
 	if k.kind.isTable() {
 		s.database.exec(k.kind.createTable())
 	}
-	s.t.Logf("sink %s with the policy %s, in %d lanes", k.kind, k.policy, s.gateway.lanes)
+	s.t.Logf("sink %s with the policy %s, in %d lanes, expires=%t", k.kind, k.policy, s.gateway.lanes, k.expires)
 	s.sinks = append(s.sinks, k)
 	return k
 }
@@ -96,6 +99,9 @@ func (s *story) settings(folder string) string {
 		fmt.Fprintf(&text, "[sinks.%s]\ntopics = [%s]\nrefused = %q\nmapping = %s\n", k.kind, topics, k.policy, k.mapping())
 		if k.backfills {
 			text.WriteString("backfill = 'oldest'\n")
+		}
+		if k.expires {
+			text.WriteString("expiresAfter = '30d'\nexpiresBy = 'made'\n")
 		}
 		if k.slow {
 			text.WriteString("maxRate = 10\n")
@@ -163,7 +169,17 @@ func (s *story) work() {
 	}
 }
 
-func (s *story) rows(k *sink) []row {
+// rows omits the rows that have expired.
+func (s *story) rows(k *sink) (current []row) {
+	for _, r := range s.allRows(k) {
+		if !k.expires || r.Made != longAgo {
+			current = append(current, r.row)
+		}
+	}
+	return sorted(current)
+}
+
+func (s *story) allRows(k *sink) []placedRow {
 	switch k.kind {
 	case files:
 		return rowsOfFiles(s.t, s.folder())
@@ -181,6 +197,7 @@ func (s *story) run() {
 		s.breakMapping, s.breakMapping, s.breakMapping, s.truncate, s.repair, s.repair, s.repair,
 		s.poison, s.addPartition, s.makeTopicsAnew, s.kill, s.loseDisks, s.expire, s.addSink, s.detach,
 		s.beQuiet, s.beQuiet, s.fallBehind, s.fallBehind, s.compact, s.addPartitionAndBackfill,
+		s.erase, s.erase, s.erase, s.eraseAndRepair, s.eraseAndRepair, s.removeExpired, s.removeExpired,
 	}
 	for ; s.drawn < events; s.drawn++ {
 		if k := pick(s.rand, s.sinks); !k.givenUp {
@@ -293,6 +310,9 @@ func (s *story) loseDisks(*sink) {
 	s.gateway.loseDisks()
 	s.source.work()
 	line := "forebay operator adopt -c forebay.toml"
+	if s.hasExport {
+		line += " --deletions " + exportFile
+	}
 	var last said
 	await.That(s.t, "the adoption", func() bool {
 		last = s.gateway.run(line)
@@ -323,6 +343,7 @@ func (s *story) isRight(k *sink) bool { return slices.Equal(s.rows(k), s.model(k
 // judge compares a destination with the model, and the audit with both.
 func (s *story) judge(k *sink) {
 	s.t.Helper()
+	s.checkStillGone(k)
 	if !s.isRight(k) && !k.givenUp && !k.damaged {
 		s.t.Fatalf("%s has\n%v, want\n%v", k.kind, s.rows(k), s.model(k))
 	}
