@@ -81,6 +81,9 @@ func TestARepairPrintsWhatRemovesTheValuesOfAnOmittedField(t *testing.T) {
 			keeping + `, deleteOnNil = true, softDelete = "gone"`, cityAndPin, cleared,
 		},
 		"pattern": {"", strings.Replace(olderUser, "users", "of_clicks", 1), byFields, withoutPin, keeping + `, table = "of_{topic}"`, "city, pin FROM of_clicks", cleared},
+		"pattern without a topic": {
+			"", strings.Replace(olderUser, "users", "in_0", 1), byFields, withoutPin, keeping + `, table = "in_{string(partition)}"`, "city, pin FROM in_0", cleared,
+		},
 		"include, beside an application's column": {
 			handMade, olderUser + "; UPDATE users SET note = 'called'", byFields, byFields + `, include = ["id", "city"]`, keeping,
 			"city, pin, note FROM users",

@@ -26,12 +26,10 @@ type memberRemover interface {
 }
 
 // StoredTables implements [readback.Abilities.StoredTables].
-func (r *trial) StoredTables(ctx context.Context, visit func(*readback.StoredTable) error) (err error) {
-	names := []string{r.layout.Target.Table}
-	if r.layout.Pattern != nil {
-		if names, err = r.store.ClaimedTables(ctx, r.streamLedger); err != nil {
-			return err
-		}
+func (r *trial) StoredTables(ctx context.Context, visit func(*readback.StoredTable) error) error {
+	names, err := r.tableNames(ctx, nil)
+	if err != nil {
+		return err
 	}
 	for _, name := range slices.Compact(names) {
 		var table *readback.StoredTable
@@ -89,7 +87,7 @@ func (r *trial) describeStoredColumn(db TableReader, stored *sqlmodel.Stored, c 
 	quoted := r.layout.Dialect.Quote(is.Name)
 	described := readback.StoredColumn{
 		Name: is.Name, Field: sqlmodel.FieldName(c), SQL: quoted, HasValueSQL: quoted + " IS NOT NULL",
-		IsOwn: isFilledBySink(c), IsRest: sqlmodel.IsRest(c), IsText: is.Class == typed.Text || sqlmodel.ComparesAsText(&sqlmodel.Column{Type: is.Type}),
+		IsOwn: isFilledBySink(c) && !r.guessesTables(), IsRest: sqlmodel.IsRest(c), IsText: is.Class == typed.Text || sqlmodel.ComparesAsText(&sqlmodel.Column{Type: is.Type}),
 		IsNested: is.Class == typed.JSON,
 	}
 	var changed string

@@ -22,7 +22,11 @@ type Fields struct {
 	tables             map[string]*tableFields
 }
 
-type tableFields struct{ given, stored names }
+type tableFields struct {
+	given, stored names
+	// hasRecords is false for a table that no record has named.
+	hasRecords bool
+}
 
 // names is a set of field names, in their exact and their folded spellings.
 type names struct{ exact, folded map[string]bool }
@@ -54,7 +58,7 @@ func NewFields(m *sinks.Mapping) *Fields {
 func (f *Fields) Note(ctx context.Context, table string, rec *record.Record) error {
 	t := f.tables[strings.ToLower(table)]
 	if t == nil {
-		t = new(tableFields)
+		t = &tableFields{hasRecords: true}
 		f.tables[strings.ToLower(table)] = t
 	}
 	if err := f.collect(ctx, f.transformed, rec, &t.stored); err != nil {

@@ -129,7 +129,7 @@ func (s Search) suspectsOf(t *readback.StoredTable) (suspects []*suspect) {
 		one := &suspect{column: i, rule: own}
 		switch own.action {
 		case kept:
-			one.isUnset = s.ListsUnset && s.Remapped && s.Fields != nil && !fields.stores(c.Field)
+			one.isUnset = s.ListsUnset && s.Remapped && fields.hasRecords && !fields.stores(c.Field)
 			if !one.isUnset {
 				continue
 			}
