@@ -71,7 +71,8 @@ func (s *kafkaSource) uncompared(r record.Range) int64 {
 }
 
 func (s *kafkaSource) addDroppedTables(ctx context.Context) error {
-	if s.abilities.DroppedTables == nil || s.hasAllSince() {
+	mayExpire := s.audit.settingsOf(s.Sink).ExpiresAfter > 0
+	if s.abilities.DroppedTables == nil || mayExpire || s.hasAllSince() {
 		return nil
 	}
 	dropped, err := s.abilities.DroppedTables(ctx)

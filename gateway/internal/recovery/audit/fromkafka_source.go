@@ -144,6 +144,9 @@ func (s *kafkaSource) noteTakeover(ctx context.Context) (err error) {
 	if s.takenOver, err = s.hasOlderRows(ctx); err != nil || !s.takenOver {
 		return err
 	}
+	if s.missing != nil { // a backfill could restore a deleted row from the other writer's records
+		return nil
+	}
 	if !hasEarlyRecords || s.traits.Totals || !logIsWhole(s.audit.views) || s.backfilled() || s.detached() {
 		return nil
 	}

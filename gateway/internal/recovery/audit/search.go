@@ -212,11 +212,33 @@ func (m *missingRecords) noteDoubts() {
 	if s.excused.has(unmappable) {
 		m.warn("The current mapping refuses %d records that were delivered, so their rows may not have been examined.", s.excused.count[unmappable])
 	}
+	if s.audit.FromKafka && s.has(Absent) && s.hasOmittedRefusals() {
+		m.warn("The sink has dropped records or sent dead letters. Their rows also count as missing if the log no longer lists their refusals.")
+	}
+	if !s.audit.FromKafka && s.hasUnexaminedPosts() {
+		m.Deletion.Partial = true
+		m.warn("The records that were received over HTTP in some batches were not examined, for example because the sink had another name. " +
+			"A rewind over those batches may restore their rows, until the log has released them.")
+	}
 	isOfSink := func(ref state.ParkedRef) bool { return ref.Sink == s.Sink }
 	if slices.ContainsFunc(s.audit.views, func(v *view) bool { return slices.ContainsFunc(v.Parked(), isOfSink) }) {
 		m.warn("The sink has parked records. Check them with %s, and discard any that contain the deleted data.",
 			hint.Command("parked list", nil, "--sink", hint.Word(s.Sink)))
 	}
+}
+
+func (s *sinkCheck) hasOmittedRefusals() bool {
+	return slices.ContainsFunc(s.audit.views, func(v *view) bool {
+		sink, _ := v.Sink(s.Sink)
+		return sink.Dropped+sink.Sent > 0
+	})
+}
+
+// hasUnexaminedPosts reports whether the log has delivered batches that neither source can compare.
+func (s *sinkCheck) hasUnexaminedPosts() bool {
+	wasRenamed := slices.ContainsFunc(s.audit.views, func(v *view) bool { return destinations.WasRenamed(v, s.Sink) })
+	hasSkipped := (wasRenamed && s.excused.has(beforeStart)) || s.excused.has(forgottenRefusals)
+	return hasSkipped && s.audit.File.TakesPosts(s.Sink)
 }
 
 func (s *search) warn(format string, args ...any) {

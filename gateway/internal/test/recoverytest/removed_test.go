@@ -211,6 +211,20 @@ func TestAcceptedDeletions(t *testing.T) {
 		s.has("people", "amy:2 cat:3")
 	})
 
+	t.Run("a backfill does not restore a key from the time of an earlier writer", func(t *testing.T) {
+		s := startShop(t, program, strings.ReplaceAll(peopleSink, "people", "first"))
+		s.send("amy:1 ann:2")
+		s.has("first", "amy:1 ann:2")
+		s.exec("CREATE TABLE people (who TEXT PRIMARY KEY, n INTEGER); INSERT INTO people SELECT who, n FROM first")
+		s.reload(s.sinks + strings.Replace(peopleSink, "refused", "startFrom = 'newest'\nrefused", 1))
+		s.send("cat:3 ann:4")
+		s.has("people", "amy:1 ann:4 cat:3")
+		s.exec("DELETE FROM people WHERE who = 'ann'")
+		s.expects(accept+"people --apply", 0, "2 records with missing rows")
+		s.expects(backfillOf("people"), 0)
+		s.has("people", "amy:1 cat:3")
+	})
+
 	t.Run("a record with other rows is not accepted", func(t *testing.T) {
 		each := func(sink string) string {
 			return strings.Replace(sink, "mapping.fields = 'json'", "mapping = { fields = 'json', each = 'json(value).all' }", 1)
