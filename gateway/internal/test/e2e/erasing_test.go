@@ -39,14 +39,37 @@ type erasing struct {
 func newErasing(t *testing.T, heading, sinks string) *erasing {
 	b := newBroker(t, sharedKafka(t))
 	e := &erasing{t: t, b: b, topic: b.topic("t", 1)}
-	_, e.section, _ = strings.Cut(documented(t, "docs/erasing.md"), "\n### "+heading+"\n")
-	e.section, _, _ = strings.Cut(e.section, "\n##")
+	e.turnTo(heading)
 	s := b.settings(e.topic)
 	s.sinks = sinks
 	e.g = newNode(t, s)
 	e.g.up()
 	e.deliver(1, 42, 2, 42)
 	return e
+}
+
+func (e *erasing) turnTo(heading string) {
+	_, e.section, _ = strings.Cut(documented(e.t, "docs/erasing.md"), "# "+heading+"\n")
+	e.section, _, _ = strings.Cut(e.section, "\n##")
+}
+
+// accept follows the section on accepting the deletion. Each sink must then pass a strict audit.
+func (e *erasing) accept(sinks ...string) {
+	e.t.Helper()
+	defer func(section string) { e.section = section }(e.section)
+	e.turnTo("Accept the deletion")
+	edits := []string{"--sink events --sink users", "--sink " + strings.Join(sinks, " --sink ")}
+	e.t.Log(e.shell(e.block("sh", "--sink users\n", edits...) + e.block("sh", "--apply", edits...)))
+	for _, sink := range sinks {
+		e.g.auditsWith("--from-kafka", sink, "equal")
+	}
+}
+
+// redeliver rewinds a sink whose destination replaces the copies, or keeps them.
+func (e *erasing) redeliver(sink string) {
+	e.t.Helper()
+	e.shell("forebay sinks rewind " + sink + " --to oldest; forebay sinks resume " + sink + " --accept-repeats")
+	e.g.awaitDeliveryOf(e.b.ends(e.topic))
 }
 
 // deliver sends a record for each user, or a tombstone for a negative ID.
@@ -156,6 +179,8 @@ func TestErasingInSQL(t *testing.T) {
 				await.That(t, statement, func() bool { return db.column(statement) != "1" }) // SQLite was busy
 			}
 			e.want("the disk", strings.Join(db.filesWithEmail(), " "), "")
+			e.accept("events", "users", "visits")
+			e.shell("for sink in events users visits; do forebay sinks rewind $sink --to oldest --apply; forebay sinks backfill $sink --from oldest --apply; done")
 			e.continues()
 			e.want("events", db.column("SELECT user_id FROM events ORDER BY 1"), "1 1 2 3")
 			e.want("users", db.column("SELECT user_id FROM users ORDER BY 1"), "1 2 3")
@@ -232,8 +257,11 @@ func TestBulkErasingInClickHouse(t *testing.T) {
 		"ENGINE = MergeTree ORDER BY _offset SETTINGS non_replicated_deduplication_window = 1000")
 	e := newErasing(t, "ClickHouse", fmt.Sprintf("[sinks.events]\nmapping.fields = 'json'\nclickhouse = { url = 'http://%s', table = 'events' }", server.Addr))
 	query(e.statements("ALTER")[0])
+	e.accept("events")
 	e.continues()
 	e.want("the table", query("SELECT user_id FROM events ORDER BY 1 SETTINGS apply_deleted_mask = 0 FORMAT TSV"), "1 1 2 3")
+	e.redeliver("events")
+	e.want("the table after a rewind", query("SELECT user_id FROM events ORDER BY 1 FORMAT TSV"), "1 1 1 1 2 2 3 3")
 }
 
 func TestBulkErasingInOpenSearch(t *testing.T) {
@@ -260,6 +288,9 @@ opensearch = { url = "http://%[1]s", index = "events-last", key = ["user_id"], a
 		merged = e.shell(e.block("sh", "_forcemerge", "localhost:9200", server.Addr))
 		return strings.Count(merged, " 0\n") == 2
 	}, func() string { return merged })
+	e.accept("all", "last")
+	e.redeliver("all")
+	e.redeliver("last")
 	e.continues()
 	e.want("the index of all records", users("events-all"), "1 1 2 3")
 	e.want("the index by key", users("events-last"), "1 2 3")
@@ -302,6 +333,33 @@ s3 = { endpoint = "http://%[3]s", bucket = "lake", prefix = "events", accessKey 
 	for _, sink := range []string{"lines", "parquet", "objects"} {
 		e.g.auditsWith("--from-kafka=false", sink, "3 absent")
 	}
+	e.accept("lines", "parquet", "objects")
+}
+
+func TestErasingInTheLog(t *testing.T) {
+	sharedKafka(t)
+	e := newErasing(t, "Discard the parked records", fmt.Sprintf("[sinks.picky]\nrefused = 'park'\nfile.dir = %q\n", t.TempDir())+
+		`mapping.value = 'json(value).n == 1 ? "ok" : refuse("unwanted")'`)
+	for _, email := range []string{erasedEmail, "user2@example.com"} {
+		must(t, e.b.client.ProduceSync(t.Context(), &kgo.Record{Topic: e.topic, Value: fmt.Appendf(nil, `{"email":%q}`, email)}).FirstErr())
+	}
+	parked := func() string { return e.shell(`forebay parked list -o json | jq '.[].offset'`) }
+	await.That(t, "the parked records", func() bool { return parked() == "4\n5\n" }, parked)
+	e.shell(e.block("sh", "discard"))
+	e.want("the parked records", parked(), "5")
+
+	e.turnTo("Wait for the log")
+	search := e.block("sh", "wal cat")
+	if e.shell(search) == "" {
+		t.Fatal("the search finds nothing before the retention has passed")
+	}
+	e.g.settings.wal = strings.TrimPrefix(e.block("toml", "retention"), "[wal]\n")
+	e.g.configure()
+	e.shell("forebay config reload")
+	await.That(t, "the log to forget the person", func() bool {
+		return e.shell("("+search+") || test $? = 1") == "" && len(filesWithEmail(t, e.g.path("data"))) == 0
+	})
+	e.want("the other parked record", e.shell(`forebay parked show "$(forebay parked list -o json | jq '.[0].id')" | grep -o 'user2@example.com' | uniq`), "user2@example.com")
 }
 
 func TestErasingInKafka(t *testing.T) {
@@ -380,6 +438,10 @@ func TestLakeErasing(t *testing.T) {
 			e.want("the manifests", fmt.Sprint(spark.SQL(e.statements("entries", "db.users", table)[0])), "0")
 			e.shell(e.block("sh", "resume"))
 			e.want("the warehouse", withEmail(), "none")
+			e.accept("lake")
+			if c.keys == upserts {
+				e.shell("forebay sinks rewind lake --to oldest --apply")
+			}
 			e.continues()
 			users := spark.SQL("SELECT int(concat_ws('', sort_array(collect_list(user_id)))) FROM " + table + " WHERE user_id < 100")
 			e.want("the table", strings.Join(strings.Split(fmt.Sprint(users), ""), " "), c.want)
