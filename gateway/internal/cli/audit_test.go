@@ -98,7 +98,7 @@ mapping.columns = [{ name = "p", value = "partition" }, { name = "o", value = "o
 	d.exec("DELETE FROM t WHERE n = 2; INSERT INTO t SELECT * FROM t WHERE n = 3; UPDATE t SET n = 9 WHERE n = 4; DELETE FROM raw_clicks; DROP TABLE own")
 	d.configure(strings.Replace(sinks, `value != "0"`, `value > "1"`, 1))
 	d.says(1, "--since 1h", "1 record absent: clicks/0 offset 2\n", "duplicated: clicks/0 offset 3\n", "different values: clicks/0 offset 4\n",
-		"filter: clicks/0 offset 1\n", `repair: Delete the extra rows.*\n\n`, `rewind raw --to 0-\d+,1-\d+ --apply --addr`,
+		"filter: clicks/0 offset 1\n", `repair: Delete the extra rows.*\n  or: `, `rewind raw --to 0-\d+,1-\d+ --apply --addr`,
 		"raw: differs.*\n  8 records absent: .*clicks/0 offsets 0 to 5", `Table "own" does not exist`)
 	d.says(1, "--sink rows -o json", `"verdict": "differs"`, `"kind": "repeated"`)
 	d.says(0, "--sink last")

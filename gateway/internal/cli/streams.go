@@ -60,7 +60,9 @@ func (p *program) hintContext(c *cobra.Command) hint.Context {
 	}
 	if f := c.Flags().Lookup("config"); f != nil && f.Value.String() != "" {
 		path := f.Value.String()
-		hints.AsksByConfig = c.Flags().Lookup("addr") != nil
+		apply := c.Flags().Lookup("apply")
+		readsOnlyFiles := c.Name() == "audit" && !apply.Changed
+		hints.AsksByConfig = c.Flags().Lookup("addr") != nil && !readsOnlyFiles
 		hints.Address = func() string {
 			file, err := config.Load(path, p.kinds())
 			if err != nil {

@@ -104,7 +104,7 @@ func (c *Clock) AgeOf(ctx context.Context, rec *record.Record) (Age, error) {
 	value := c.valueIn(&c.rows.List[0])
 	c.hasRows = true
 	c.hasColumn = c.hasColumn || value.Class != typed.Absent
-	switch value.Class { //nolint:exhaustive // the conversion judges all other classes
+	switch value.Class {
 	case typed.Absent, typed.Unchanged:
 		return Unstated, nil
 	case typed.Null:

@@ -27,7 +27,9 @@ func (s *Survey) warnOfOmitted(lane *replicate.Lane, q Request) {
 	if len(all) == 0 {
 		return
 	}
-	s.warn("Records whose rows were deleted on purpose will not be redelivered. `forebay deletions list` shows them.")
+	if slices.ContainsFunc(all, func(d api.Deletion) bool { return d.Records() > 0 }) {
+		s.warn("Records whose rows were deleted on purpose will not be redelivered. `forebay deletions list` shows them.")
+	}
 	if form, _ := lane.Identity(); form.Lane == 0 && q.From != nil && all[len(all)-1].Partial {
 		s.warn("The last accepted deletion did not examine all records in Kafka, so the backfill may restore older rows that were deleted on purpose. " +
 			"To prevent that, first run " + hint.Command("audit", nil, "--accept-deleted --from-kafka --sink", hint.Word(q.Sink)) + ".")
