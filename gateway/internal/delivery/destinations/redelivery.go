@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/gateway/internal/delivery/backfill"
-	"forebay/gateway/internal/delivery/expiry"
 	"forebay/gateway/internal/delivery/upserts"
 	"forebay/internal/readback"
 	"forebay/internal/record"
@@ -99,7 +99,7 @@ func (d *redelivery) mayNeedPlan() bool {
 // makePlan returns nil if the sink's rows have no keys.
 func (d *redelivery) makePlan(ctx context.Context, cursor uint64) (none *upserts.Plan, _ error) {
 	now := d.live.now.Load()
-	clock, err := expiry.NewClock(ctx, now.settings, d.rewind().Expired)
+	clock, err := aging.NewClock(ctx, now.settings, d.rewind().Expired)
 	if err != nil {
 		return none, err
 	}

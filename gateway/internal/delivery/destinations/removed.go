@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"sync"
 
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/gateway/internal/delivery/backfill"
-	"forebay/gateway/internal/delivery/expiry"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/record"
 )
@@ -74,7 +74,7 @@ func (d *redelivery) omitExpired(ctx context.Context, b *record.Batch) error {
 			return false, nil
 		}
 		age, err := clock.ageOf(ctx, rec)
-		return age == expiry.Expired, err
+		return age == aging.Expired, err
 	})
 	return nil
 }
@@ -82,21 +82,21 @@ func (d *redelivery) omitExpired(ctx context.Context, b *record.Batch) error {
 // sharedClock serves all deliveries of a rewind, which may overlap. Its mapper caches schemas.
 type sharedClock struct {
 	mu    sync.Mutex
-	clock *expiry.Clock
+	clock *aging.Clock
 }
 
-func (c *sharedClock) ageOf(ctx context.Context, rec *record.Record) (expiry.Age, error) {
+func (c *sharedClock) ageOf(ctx context.Context, rec *record.Record) (aging.Age, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.clock.AgeOf(ctx, rec)
 }
 
 // takeClock relies on the sink being closed whenever its settings or its rewind change.
-func (d *redelivery) takeClock(ctx context.Context, rule expiry.Rule) (*sharedClock, error) {
+func (d *redelivery) takeClock(ctx context.Context, rule aging.Rule) (*sharedClock, error) {
 	if shared := d.clock.Load(); shared != nil {
 		return shared, nil
 	}
-	clock, err := expiry.NewClock(ctx, d.live.now.Load().settings, rule)
+	clock, err := aging.NewClock(ctx, d.live.now.Load().settings, rule)
 	if err != nil {
 		return nil, err
 	}

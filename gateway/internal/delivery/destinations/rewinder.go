@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"forebay/gateway/internal/delivery/expiry"
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/gateway/internal/delivery/logpoint"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/record"
@@ -197,9 +197,9 @@ func (w *Rewinder) begin(ctx context.Context, id string, options Options) (err e
 
 // ExpiredAt returns the [Options.Expired] for a command that began at some time. An unfinished rewind keeps
 // its earlier cutoff, because it may have deleted the rows in between.
-func (w *Rewinder) ExpiredAt(began time.Time) expiry.Rule {
+func (w *Rewinder) ExpiredAt(began time.Time) aging.Rule {
 	settings := w.cl.config.Sinks[w.name]
-	rule, last := expiry.RuleOf(&settings, began), RewindOf(w.cl.lane, w.name)
+	rule, last := aging.RuleOf(&settings, began), RewindOf(w.cl.lane, w.name)
 	isUnfinished := last.Holds() || w.live.again.repeats(w.cursor())
 	if isUnfinished && last.Expired.Before < rule.Before {
 		return last.Expired

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/gateway/internal/delivery/backfill"
-	"forebay/gateway/internal/delivery/expiry"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/record"
@@ -79,7 +79,7 @@ type Options struct {
 	Foreseen int64 `json:"foreseen,omitempty"`
 	// Expired selects the records that are not redelivered. It is fixed, because the command decides by it
 	// which rows to delete.
-	Expired expiry.Rule `json:"expired,omitzero"`
+	Expired aging.Rule `json:"expired,omitzero"`
 }
 
 // Batches is the batches from From on and below Until.

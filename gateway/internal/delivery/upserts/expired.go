@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"forebay/gateway/internal/delivery/expiry"
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/internal/base/extsort"
 	"forebay/internal/readback"
 	"forebay/internal/record"
@@ -15,7 +15,7 @@ import (
 // the row still exists, because that row may need the repair.
 
 // AddWithAge is [Planner.Add] for a sink whose records may expire. The clock may be nil.
-func (p *Planner) AddWithAge(ctx context.Context, clock *expiry.Clock, rec *record.Record, writes []readback.Write, at Place, role Role) error {
+func (p *Planner) AddWithAge(ctx context.Context, clock *aging.Clock, rec *record.Record, writes []readback.Write, at Place, role Role) error {
 	if err := p.Add(writes, at, role); err != nil || clock == nil {
 		return err
 	}
@@ -61,15 +61,15 @@ type rowAge struct {
 
 func (r *rowAge) add(it item) {
 	isHeldBack := it.Version != "" && it.Version < r.version && !it.Is(readback.Unordered)
-	mayBeRefused := it.role != Repeated && it.age == expiry.Expired
+	mayBeRefused := it.role != Repeated && it.age == aging.Expired
 	switch {
 	case isHeldBack, r.exists && (mayBeRefused || it.Is(readback.Yields)):
 		return
 	case it.Is(readback.Deletes):
 		*r = rowAge{}
 		return
-	case it.age != expiry.Unstated || it.Is(readback.Whole):
-		r.isExpired = it.age == expiry.Expired
+	case it.age != aging.Unstated || it.Is(readback.Whole):
+		r.isExpired = it.age == aging.Expired
 	}
 	r.exists = true
 	r.version = cmp.Or(it.Version, r.version)
@@ -101,7 +101,7 @@ func (p *Planner) addExpired(ctx context.Context, verdicts *extsort.Sorter[item]
 		if expired[key/64]&(1<<(key%64)) == 0 {
 			return nil
 		}
-		return verdicts.Add(item{Place: it.Place, Write: readback.Write{Flags: readback.Whole}, age: expiry.Expired, rows: it.rows})
+		return verdicts.Add(item{Place: it.Place, Write: readback.Write{Flags: readback.Whole}, age: aging.Expired, rows: it.rows})
 	})
 }
 

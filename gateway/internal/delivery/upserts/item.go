@@ -11,7 +11,7 @@ import (
 	"cmp"
 	"encoding/binary"
 
-	"forebay/gateway/internal/delivery/expiry"
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/internal/base/extsort"
 	"forebay/internal/readback"
 )
@@ -56,7 +56,7 @@ type item struct {
 	Place
 	role Role
 	// age and rows describe the record. They are set only for the expiry of a plan.
-	age  expiry.Age
+	age  aging.Age
 	rows uint32
 	// note is the reason of a Failing write, or the name of a stored row.
 	note string
@@ -100,7 +100,7 @@ func parseItem(b []byte) (it item) {
 	*readback.TableOf(&it.Write) = readback.TableID(binary.LittleEndian.Uint64(b[24:]))
 	it.Flags = readback.WriteFlags(b[32])
 	it.role = Role(b[33])
-	it.age = expiry.Age(b[34])
+	it.age = aging.Age(b[34])
 	b = b[35:]
 	number := func() int64 {
 		n, size := binary.Varint(b)

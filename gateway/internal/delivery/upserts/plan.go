@@ -8,7 +8,7 @@ import (
 	"io"
 	"os"
 
-	"forebay/gateway/internal/delivery/expiry"
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/internal/base/extsort"
 	"forebay/internal/readback"
 	"forebay/internal/record"
@@ -111,7 +111,7 @@ func (r *planReader) rowsAt(slot record.Slot, offset int64, into map[int]record.
 		case it.Index < slot.Index:
 		case it.Offset != offset:
 			return false, fmt.Errorf("read offset %d but expected offset %d; please report this as a bug", offset, it.Offset)
-		case it.age == expiry.Expired:
+		case it.age == aging.Expired:
 			expired++
 			isExpired = expired == it.rows
 			into[int(it.Row)] = record.Superseded{Whole: true}

@@ -3,7 +3,7 @@ package audit
 import (
 	"slices"
 
-	"forebay/gateway/internal/delivery/expiry"
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/internal/readback"
 )
 
@@ -215,7 +215,7 @@ func (e *expectedRow) apply(c *change, row *storedRow) bool {
 	if e.isExpired { // the row may have been removed, so that this change has created it again
 		e.excuseMismatches(lapsed)
 	}
-	e.isExpired = c.age == expiry.Expired || (e.isExpired && c.age == expiry.Unstated)
+	e.isExpired = c.age == aging.Expired || (e.isExpired && c.age == aging.Unstated)
 	if row != nil {
 		e.write(c, row)
 	}

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"forebay/gateway/internal/delivery/expiry"
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/readback"
 	"forebay/internal/record"
@@ -203,7 +203,7 @@ func (d *delivery) give(ctx context.Context, it selection.Item) error {
 	if err = cmp.Or(err, s.removals.classify(ctx, &g), s.addUnwritten(ctx, g)); err != nil {
 		return s.failed(ctx, err)
 	}
-	if g.isDeleted || g.age == expiry.Expired { // no repair would deliver it
+	if g.isDeleted || g.age == aging.Expired { // no repair would deliver it
 		today = filtered
 	}
 	return s.refusals.add(g, today)

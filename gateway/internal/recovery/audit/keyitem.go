@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"strings"
 
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/gateway/internal/delivery/deletions"
-	"forebay/gateway/internal/delivery/expiry"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 )
@@ -61,7 +61,7 @@ type change struct {
 	// These are those of [given].
 	later, certain, earlier bool
 	isDeleted               bool
-	age                     expiry.Age
+	age                     aging.Age
 	// source is zero outside a search for missing rows.
 	source changeSource
 	// Changes are sorted by the time at, and then by nth, which grows in the order of each sequence.
@@ -123,7 +123,7 @@ func (it item) change() *change {
 	c.Table = readback.TableID(r.number())
 	c.timestamp = int64(r.word())
 	r.flags(&c.Delete, &c.SoftDelete, &c.Unordered, &c.letter, &c.certain, &c.earlier, &c.isDeleted, &c.source.isUnwritten)
-	c.age = expiry.Age(r.number())
+	c.age = aging.Age(r.number())
 	c.source.hash = deletions.Hash(r.number())
 	c.source.writes = r.number()
 	c.source.index = r.number()

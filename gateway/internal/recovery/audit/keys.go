@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"forebay/gateway/internal/delivery/expiry"
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/internal/readback"
 )
 
@@ -71,7 +71,7 @@ func (k *keyComparison) expect(ctx context.Context, g given) error {
 	case g.later:
 	case g.isDeleted:
 		k.excused.add(deletedRecord, 1)
-	case fate == refused && g.age != expiry.Expired:
+	case fate == refused && g.age != aging.Expired:
 		k.excused.add(k.whyRefused, 1)
 	}
 	if !g.letter && !g.later {
@@ -118,7 +118,7 @@ func (k *keyComparison) addChanges(g given) error {
 	if w := readback.Truncation(&k.changes); w != nil {
 		k.nth++
 		c.effect, c.nth = effectOf(w), k.nth
-		c.age, c.source = expiry.Current, changeSource{}
+		c.age, c.source = aging.Current, changeSource{}
 		k.truncates.add(c)
 		return nil
 	}

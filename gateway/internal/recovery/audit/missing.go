@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/gateway/internal/delivery/deletions"
-	"forebay/gateway/internal/delivery/expiry"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 )
@@ -139,7 +139,7 @@ func (m *missingRecords) endKey(h *keyHistory, hasAlike bool) error {
 	k := m.key
 	m.key = missingKey{changes: k.changes[:0]}
 	switch {
-	case k.written == nil, h.removal.age == expiry.Expired:
+	case k.written == nil, h.removal.age == aging.Expired:
 		return nil
 	case hasAlike:
 		m.unclear++

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/delivery/expiry"
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 )
@@ -119,7 +119,7 @@ func (c *offsetComparison) countWaived(g given) role {
 	case g.isDeleted:
 		c.excused.add(deletedRecord, 1)
 		return deleted
-	case g.age == expiry.Expired:
+	case g.age == aging.Expired:
 		c.excused.add(expiredRecord, 1)
 		return expired
 	}

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/gateway/internal/delivery/deletions"
-	"forebay/gateway/internal/delivery/expiry"
 )
 
 // maxExpiryMargin bounds how long before their time the audit lets rows expire. Rows keep expiring
@@ -16,7 +16,7 @@ const maxExpiryMargin = time.Hour
 type removals struct {
 	// deleted has one list for each lane.
 	deleted []*deletions.List
-	clock   *expiry.Clock
+	clock   *aging.Clock
 }
 
 func (s *sinkCheck) readRemovals(ctx context.Context) (err error) {
@@ -29,7 +29,7 @@ func (s *sinkCheck) readRemovals(ctx context.Context) (err error) {
 	}
 	settings := s.audit.settingsOf(s.Sink)
 	margin := min(time.Duration(settings.ExpiresAfter)/100, maxExpiryMargin)
-	s.removals.clock, err = expiry.NewClock(ctx, &settings, expiry.RuleOf(&settings, time.Now().Add(margin)))
+	s.removals.clock, err = aging.NewClock(ctx, &settings, aging.RuleOf(&settings, time.Now().Add(margin)))
 	return err
 }
 
@@ -52,7 +52,7 @@ type keyRemoval struct {
 	// hasEarlier is true if the key also has another record just before the range.
 	hasEarlier bool
 	// age is that of the expected row. It is valid once hasAge is true.
-	age    expiry.Age
+	age    aging.Age
 	hasAge bool
 	// expiresLater is true if a change that was delivered during the audit has expired.
 	expiresLater bool
@@ -62,16 +62,16 @@ type keyRemoval struct {
 func (r *keyRemoval) observe(c *change) {
 	r.wasDeleted = r.wasDeleted || c.isDeleted
 	r.hasEarlier = r.hasEarlier || (c.earlier && !c.isDeleted)
-	isExpired := c.age == expiry.Expired && !c.isDeleted && !c.Delete
+	isExpired := c.age == aging.Expired && !c.isDeleted && !c.Delete
 	r.expiresLater = r.expiresLater || (isExpired && c.later && !c.earlier)
 }
 
 // apply takes a delivered change that has had an effect.
 func (r *keyRemoval) apply(c *change) {
 	switch {
-	case c.Delete, c.age == expiry.Unstated && replacesAll(c):
-		r.age = expiry.Current
-	case c.age != expiry.Unstated || !r.hasAge:
+	case c.Delete, c.age == aging.Unstated && replacesAll(c):
+		r.age = aging.Current
+	case c.age != aging.Unstated || !r.hasAge:
 		r.age = c.age
 	}
 	r.hasAge = true
@@ -80,9 +80,9 @@ func (r *keyRemoval) apply(c *change) {
 // excuse also excuses an expired row that is present, unless a repair would correct that row.
 func (r *keyRemoval) excuse(o outcome, repairsExpired bool) reason {
 	switch {
-	case r.age == expiry.Expired && (o == rowAbsent || !repairsExpired), o == rowAbsent && r.expiresLater:
+	case r.age == aging.Expired && (o == rowAbsent || !repairsExpired), o == rowAbsent && r.expiresLater:
 		return expiredKey
-	case o == rowAbsent && r.age == expiry.Unstated:
+	case o == rowAbsent && r.age == aging.Unstated:
 		return unknownAge
 	case o == lapsed:
 		return expiredValues

@@ -4,7 +4,7 @@ import (
 	"context"
 	"math"
 
-	"forebay/gateway/internal/delivery/expiry"
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 	"forebay/sinks"
@@ -138,7 +138,7 @@ type given struct {
 	earlier bool
 	// isDeleted and age say whether the record's rows may be missing on purpose.
 	isDeleted bool
-	age       expiry.Age
+	age       aging.Age
 }
 
 // spot names a record for a repair, which finds it by its batch in the log or by its timestamp in Kafka.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/gateway/internal/delivery/deletions"
-	"forebay/gateway/internal/delivery/expiry"
 	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/record"
 )
@@ -19,7 +19,7 @@ type source struct {
 	delivered *deliveries
 	// deleted and clock identify the records whose rows must stay away. Both may be nil.
 	deleted *deletions.List
-	clock   *expiry.Clock
+	clock   *aging.Clock
 }
 
 func newSource(ctx context.Context, j *job, v *waltool.View) (s source, err error) {
@@ -28,7 +28,7 @@ func newSource(ctx context.Context, j *job, v *waltool.View) (s source, err erro
 		return s, err
 	}
 	settings := j.settings()
-	if s.clock, err = expiry.NewClock(ctx, &settings, expiry.RuleOf(&settings, j.id.began)); err != nil {
+	if s.clock, err = aging.NewClock(ctx, &settings, aging.RuleOf(&settings, j.id.began)); err != nil {
 		return s, err
 	}
 	if s.span, err = j.Range.spanOf(v, &j.id); err != nil {
@@ -63,7 +63,7 @@ func (s *source) mayOmit() bool { return s.deleted != nil || s.clock != nil }
 // isOmitted reports whether the rows of a record were deleted on purpose, or have expired.
 func (s *source) isOmitted(ctx context.Context, rec *record.Record) (bool, error) {
 	age, err := s.clock.AgeOf(ctx, rec)
-	return age == expiry.Expired || s.deleted.Has(rec), err
+	return age == aging.Expired || s.deleted.Has(rec), err
 }
 
 // hasRunsOf tells whether a sink of the gateway has gathered some of the batches.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 
+	"forebay/gateway/internal/delivery/aging"
 	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/deletions"
 	"forebay/gateway/internal/delivery/destinations"
-	"forebay/gateway/internal/delivery/expiry"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/delivery/upserts"
 	"forebay/internal/readback"
@@ -41,7 +41,7 @@ type source struct {
 	kafka      *backfill.Kafka
 	partitions upserts.Partitions
 	// clock is that of the last call of read, or nil.
-	clock *expiry.Clock
+	clock *aging.Clock
 }
 
 // newSource connects to nothing yet. The caller closes it.
@@ -62,7 +62,7 @@ func (s *source) read(ctx context.Context, k int, survey *Survey, which part, fn
 		}
 	}
 	var err error
-	if s.clock, err = expiry.NewClock(ctx, s.local.Settings, survey.Planned.Expired); err != nil {
+	if s.clock, err = aging.NewClock(ctx, s.local.Settings, survey.Planned.Expired); err != nil {
 		return err
 	}
 	if s.clock != nil && s.local.mode() != readback.Replaces {
@@ -80,7 +80,7 @@ func (s *source) markingExpired(ctx context.Context, fn func(placed) error) func
 		if err != nil {
 			return err
 		}
-		rec.isExpired = age == expiry.Expired
+		rec.isExpired = age == aging.Expired
 		return fn(rec)
 	}
 }

@@ -1,6 +1,6 @@
-// Package expiry decides whether a record is older than its sink's setting expiresAfter. The audit and
+// Package aging decides whether a record is older than its sink's setting expiresAfter. The audit and
 // all repairs use this one definition. ../deletions/DESIGN.md explains how they apply it.
-package expiry
+package aging
 
 import (
 	"context"
