@@ -31,12 +31,12 @@ var allowed = map[string][]string{
 	gateway + "config":            {"sinks"},
 	delivery + "backfill":         {delivery + "positions", delivery + "sinkstate", "batcher", "internal/api", "receiver", "replicate", "sinks"},
 	delivery + "hiding":           {gateway + "config", delivery + "sinkbuild", "internal/typed", "sinks"},
-	delivery + "destinations":     {delivery + "deletions", delivery + "expiry", delivery + "sinkstate", delivery + "backfill", gateway + "config", delivery + "hiding", delivery + "logpoint", delivery + "positions", delivery + "sinkbuild", delivery + "upserts", "batcher", "internal/api", "internal/readback", "replicate", "sinks"},
+	delivery + "destinations":     {delivery + "deletions", delivery + "aging", delivery + "sinkstate", delivery + "backfill", gateway + "config", delivery + "hiding", delivery + "logpoint", delivery + "positions", delivery + "sinkbuild", delivery + "upserts", "batcher", "internal/api", "internal/readback", "replicate", "sinks"},
 	gateway + "test/recoverytest": {"internal/api"},
 	delivery + "deletions":        {delivery + "positions", delivery + "sinkstate", "internal/api", "replicate"},
-	delivery + "expiry":           {gateway + "config", delivery + "sinkbuild", "internal/typed", "sinks"},
+	delivery + "aging":            {gateway + "config", delivery + "sinkbuild", "internal/typed", "sinks"},
 	delivery + "sinkstate":        {"replicate"},
-	delivery + "upserts":          {delivery + "expiry", "internal/readback"},
+	delivery + "upserts":          {delivery + "aging", "internal/readback"},
 	gateway + "node/drain":        {cluster + "forward", "batcher", "internal/api", "replicate"},
 	setup + "dryrun":              {gateway + "config", recovery + "waltool", delivery + "hiding", delivery + "sinkbuild", "internal/typed", storage + "datadir", "sinks"},
 	server + "listen":             {storage + "datadir"},
@@ -52,7 +52,7 @@ var allowed = map[string][]string{
 		"internal/api", "internal/readback", "replicate",
 	},
 	recovery + "rewind": {
-		delivery + "deletions", delivery + "expiry", "receiver", cluster + "forward", delivery + "backfill", gateway + "config", delivery + "destinations", delivery + "logpoint", delivery + "positions",
+		delivery + "deletions", delivery + "aging", "receiver", cluster + "forward", delivery + "backfill", gateway + "config", delivery + "destinations", delivery + "logpoint", delivery + "positions",
 		delivery + "sinkbuild", delivery + "upserts", "internal/api", "internal/readback", "internal/typed", "replicate", "sinks",
 	},
 	setup + "connect":      {gateway + "config", setup + "tomldoc", setup + "topicsample", "internal/typed", "sinks"},
@@ -70,7 +70,7 @@ var allowed = map[string][]string{
 		"internal/api", "replicate", "sinks",
 	},
 	recovery + "audit": {
-		delivery + "deletions", delivery + "expiry", gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "positions",
+		delivery + "deletions", delivery + "aging", gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "positions",
 		delivery + "backfill", delivery + "sinkbuild", "internal/api", "internal/readback", "receiver", "replicate", "sinks",
 	},
 	recovery + "audit/continuous": {
@@ -87,7 +87,7 @@ var allowed = map[string][]string{
 		"receiver", "replicate", "sinks",
 	},
 	recovery + "replay": {
-		delivery + "deletions", delivery + "expiry", gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "topicinfo",
+		delivery + "deletions", delivery + "aging", gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "topicinfo",
 		delivery + "positions", delivery + "sinkbuild", "internal/api", storage + "datadir", "receiver", "sinks",
 	},
 	setup + "validate": {

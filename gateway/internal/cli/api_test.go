@@ -255,6 +255,8 @@ var examplesRefused = map[string]int{
 	"POST /api/v1/sinks/{name}/repair":     409, // files are never written twice
 	"POST /api/v1/sinks/{name}/skip":       409, // the sink stands at no record
 	"POST /api/v1/receiver/accept-cluster": 409, // Kafka has another id
+
+	"POST /api/v1/sinks/{name}/deletions/{id}/revoke": 404, // no deletion has this ID
 }
 
 // checkExample checks that the example succeeds, and that it fails without a required field.

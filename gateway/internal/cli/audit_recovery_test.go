@@ -113,7 +113,7 @@ func TestAuditAdvisesNoRewindThatWouldBeRefused(t *testing.T) {
 	d.exec("DELETE FROM t WHERE n = 2")
 	d.says(1, "", "rewind rows --to oldest --apply")
 	d.configure(strings.Replace(sinks, `!= "0"`, `!= "1"`, 1))
-	d.says(1, "", "earlier mapping", "repair: If the current filter is correct.*\n\n")
+	d.says(1, "", "earlier mapping", "repair: If the current filter is correct.*\n  or: ")
 	d.configure(strings.Replace(sinks, "int(value)", "int(key)", 1))
 	d.says(1, "", "repair: The current mapping refuses.*\n\n")
 }

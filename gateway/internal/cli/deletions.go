@@ -132,5 +132,6 @@ hashes, but no keys or values of records.`,
 		},
 	}
 	r.registerNode(p, c)
+	new(textOutput).register(c) // for scripts that pass -o json to every command
 	return c
 }

@@ -164,11 +164,7 @@ func TestEachKindOfRepairReportsTheValuesOfAnExcludedField(t *testing.T) {
 	r.repairRows(allOfKafka(), "")
 
 	b.produce("clicks", 0, `{"id":2,"pin":"secret","city":null,"home":{},"cards":[]}`)
-	r.awaitNext("clicks", 0, 2)
-	r.awaitCaughtUp()
-	if columns := r.sink("rows").Columns; columns == nil || !slices.Equal(columns.AlwaysNil, []string{"city"}) {
-		t.Errorf("the status shows %+v", columns)
-	}
+	r.awaitColumns("rows", "[] [city] map[]")
 }
 
 func TestARepairDoesNotTakeTheColumnsOfAWholeRecordForItsFields(t *testing.T) {

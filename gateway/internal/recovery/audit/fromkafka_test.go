@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/record"
 )
 
@@ -60,6 +61,7 @@ func TestAKeyIsJudgedByWhatItsSinkGotOfKafka(t *testing.T) {
 func judgedFromKafka(t *testing.T, sh *share, compacted bool, changes, row string) string {
 	t.Helper()
 	s := newSinkCheck(&audit{}, "s")
+	s.built = new(sinkbuild.Sink)
 	s.source = &kafkaSource{sinkCheck: s}
 	s.shares = []*share{sh, sh}
 	s.holes = compacted

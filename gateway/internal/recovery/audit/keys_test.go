@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 
+	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/readback"
 	"forebay/internal/record"
 )
@@ -44,6 +45,7 @@ func (s stubbedLater) readLater(context.Context, func(given) error) error { retu
 func compareOneKey(t *testing.T, laterErr error, rows ...readback.KeyedRow) (*Check, error) {
 	t.Helper()
 	s := newSinkCheck(&audit{}, "s")
+	s.built = new(sinkbuild.Sink)
 	s.source = stubbedLater{&kafkaSource{sinkCheck: s}, laterErr}
 	s.addShare(&share{end: never})
 	k := newKeyComparison(s, oneKeyTable{rows: rows})

@@ -49,6 +49,18 @@ func (n *wholeNode) DismissWarnings(_ context.Context, name string, _ api.Dismis
 	return api.Dismissed{}, nil
 }
 
+func (*wholeNode) Deletions(context.Context) (api.Deletions, error) { return api.Deletions{}, nil }
+
+func (n *wholeNode) AcceptDeletion(_ context.Context, name string, _ api.Deletion) (api.DeletionChanged, error) {
+	n.changes = append(n.changes, "accept a deletion of "+name)
+	return api.DeletionChanged{}, nil
+}
+
+func (n *wholeNode) RevokeDeletion(_ context.Context, name, _ string) (api.DeletionChanged, error) {
+	n.changes = append(n.changes, "revoke a deletion of "+name)
+	return api.DeletionChanged{}, nil
+}
+
 func (n *wholeNode) SkipRecord(_ context.Context, name string, _ api.SinkSkip) (api.SinkSkipped, error) {
 	n.changes = append(n.changes, "skip "+name)
 	return api.SinkSkipped{}, nil
