@@ -1,7 +1,6 @@
 package audit
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -200,7 +199,13 @@ func (d *delivery) give(ctx context.Context, it selection.Item) error {
 	}
 	s.excused.add(recordedRefusal, 1)
 	today, err := s.comparison.try(ctx, g)
-	if err = cmp.Or(err, s.removals.classify(ctx, &g), s.addUnwritten(ctx, g)); err != nil {
+	if err == nil {
+		err = s.removals.classify(ctx, &g)
+	}
+	if err == nil {
+		err = s.addUnwritten(ctx, g)
+	}
+	if err != nil {
 		return s.failed(ctx, err)
 	}
 	if g.isDeleted || g.age == aging.Expired { // no repair would deliver it
