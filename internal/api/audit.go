@@ -131,9 +131,9 @@ func repairHelp(sink string, a *SinkAudit) string {
 		help += " " + strings.TrimSuffix(step, ".") + "."
 	}
 	if slices.ContainsFunc(a.Differences, func(d AuditDifference) bool { return d.Kind == "absent" }) {
-		return help + " " + strings.Join(IfDeliberate(sink, false), " ")
+		help += " " + strings.Join(IfDeliberate(sink, false), " ")
 	}
-	return help + " If consumers change this data on purpose, set audit = false for the sink."
+	return help + " If consumers move or change this data on purpose, set audit = false for the sink."
 }
 
 // IfDeliberate returns the sentences that follow the repair for missing rows.
