@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/hiding"
 	"forebay/gateway/internal/recovery/waltool"
 	"forebay/internal/base/dirs"
 	"forebay/internal/base/retry"
@@ -129,6 +130,9 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if !j.AsDelivered && slices.ContainsFunc(j.sources, func(s source) bool { return s.hasRunsOf(j.Sink) }) {
 		j.Say(fmt.Sprintf("the gateway's sink %s gathered these batches into its own files; to replace those files, replay with --as-delivered", j.Sink))
 	}
+	if err := j.checkExpiry(ctx); err != nil {
+		return nil, err
+	}
 	j.sayOmitted()
 	switch {
 	case j.DryRun:
@@ -141,6 +145,26 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 		res.Refused = j.refusals.lines
 	}
 	return res, err
+}
+
+// checkExpiry rejects a range from which only some of a key's records would be omitted. The remaining
+// ones could create an incomplete or outdated row.
+func (j *job) checkExpiry(ctx context.Context) error {
+	settings := j.settings()
+	if settings.ExpiresAfter == 0 || !hiding.MayKeepKeys(&settings) {
+		return nil
+	}
+	for k, s := range j.sources {
+		switch found, err := s.hasExpired(ctx); {
+		case err != nil:
+			return fmt.Errorf("lane %d: %w", k, err)
+		case found:
+			return fmt.Errorf("cannot omit the records that are older than %v, because sink %s may keep rows by key, and the remaining records "+
+				"could create incomplete or outdated rows: remove expiresAfter from the sink in this file, and delete the expired rows after the replay",
+				settings.ExpiresAfter, j.Sink)
+		}
+	}
+	return nil
 }
 
 func (j *job) sayOmitted() {

@@ -66,6 +66,20 @@ func (s *source) isOmitted(ctx context.Context, rec *record.Record) (bool, error
 	return age == aging.Expired || s.deleted.Has(rec), err
 }
 
+// hasExpired reports whether the span contains an expired record.
+func (s *source) hasExpired(ctx context.Context) (found bool, err error) {
+	reader := s.view.NewBatchReader()
+	defer reader.Close()
+	for seq := s.span.first; seq < s.span.end && err == nil && !found; seq = s.view.After(seq) {
+		err = s.records(ctx, reader, seq, func(rec *record.Record) error {
+			age, err := s.clock.AgeOf(ctx, rec)
+			found = found || age == aging.Expired
+			return err
+		})
+	}
+	return found, err
+}
+
 // hasRunsOf tells whether a sink of the gateway has gathered some of the batches.
 func (s *source) hasRunsOf(sink string) bool {
 	for seq := s.span.first; seq < s.span.end; seq = s.view.After(seq) {
