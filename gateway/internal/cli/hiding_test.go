@@ -359,6 +359,49 @@ func TestAHashedKeyIsComparedWithTheRowsOfAnEarlierProgram(t *testing.T) {
 	awaitFinding(t, u.address, notice.KeyRuleChanged, changed)
 }
 
+func TestAnAdoptionDoesNotHideARotatedHashKey(t *testing.T) {
+	t.Parallel()
+	const advice, uncertain = "cannot determine which hashKey", "no record of how"
+	table := sqliteUsers(t, `table = "users", mode = "upsert"`)
+	u := &users{harness: newHarness(t), keyedTable: table}
+	command := "operator adopt --accept-repeats -c " + u.path("forebay.toml")
+	adopt := func(key string) string {
+		u.setRules(hashing(key))
+		return u.succeeds(command)
+	}
+	loseDisk := func() {
+		if err := os.RemoveAll(u.path("data")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	u.setRules(hashing(oldSecret))
+	stop := u.start()
+	u.change("ada@example.com", "free")
+	table.await(t, hashOf(oldSecret, "ada@example.com")+" free")
+	stop()
+
+	wantWords(t, adopt(oldSecret), false, advice)
+	wantWords(t, u.validate(), false, "hidden fields")
+	wantWords(t, adopt(newSecret), false, advice)
+	stop = u.start()
+	awaitFinding(t, u.address, notice.KeyRuleChanged, "another hashKey")
+	stop()
+
+	loseDisk()
+	u.setRules("")
+	u.succeeds(command)
+	wantWords(t, u.validate(), true, uncertain)
+
+	loseDisk()
+	wantWords(t, adopt(newSecret), true, advice)
+	wantWords(t, u.validate(), true, uncertain)
+	u.start()
+	wantWords(t, awaitFinding(t, u.address, notice.KeyRuleChanged, uncertain), true, "forebay sinks dismiss users --code keyRuleChanged")
+	u.succeeds("sinks dismiss users --code keyRuleChanged")
+	awaitFinding(t, u.address, notice.KeyRuleChanged, "")
+	wantWords(t, u.validate(), false, "hidden fields")
+}
+
 func TestATableOfAPatternIsComparedToo(t *testing.T) {
 	t.Parallel()
 	table := sqliteUsers(t, `table = '{replace(topic, "clicks", "users")}', mode = "upsert"`)

@@ -223,7 +223,8 @@ func (d *harness) command(line string) (out, errs string, code int) {
 	d.t.Helper()
 	var stdout, stderr bytes.Buffer
 	args := strings.Fields(line)
-	if !strings.Contains(line, "wal ") && !strings.Contains(line, "validate") && args[0] != "audit" {
+	isLocal := strings.Contains(line, "wal ") || strings.Contains(line, "validate") || strings.HasPrefix(line, "operator adopt") || args[0] == "audit"
+	if !isLocal {
 		args = append(args, "--addr", d.address)
 	}
 	code = (&program{out: &stdout, err: &stderr, extra: d.extra}).run(bounded(d.t), args)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/config"
+	"forebay/gateway/internal/delivery/hiding"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/gateway/internal/delivery/sinkstate"
@@ -16,14 +17,18 @@ import (
 )
 
 // AdoptedValues returns what a new log must know of a sink that it takes over at batch first.
-// marked says that the adoption has moved the marks at place to that batch.
-func AdoptedValues(c *config.Config, name, place string, first uint64, marked bool) []state.Set {
+// marked says that the adoption has moved the marks at place to that batch. rules are those of
+// the rows that are already there.
+func AdoptedValues(c *config.Config, name, place string, first uint64, marked bool, rules []hiding.Rules) []state.Set {
 	var h holders
 	if marked {
 		h = holders{By: place, Below: first}
 		if sink := c.Sinks[name]; c.Cluster != nil && !sharedByAll(&sink) {
 			h.By = c.Node.ID + " " + place
 		}
+	}
+	for _, r := range rules {
+		h.add(r, "")
 	}
 	held, _ := json.Marshal(h) // cannot fail for these types
 	values := []state.Set{{Key: sinkstate.Holders.Key(name), Value: string(held)}}

@@ -106,8 +106,8 @@ func (w *ruleWatch) compareTables(ctx context.Context, ofAll hiding.Comparison, 
 		own.supersede(now, func(entry written) bool {
 			return slices.Contains(harmless, entry.Rules.Sum()) || w.isClearedElsewhere(entry, now.Rewind)
 		})
-		if len(ofAll.Written) == 0 && ofAll.FindsPlainKeys(tables) {
-			own.add(hiding.Rules{}, now.Rewind)
+		for _, rules := range ofAll.Infer(tables) {
+			own.add(rules, now.Rewind)
 		}
 		ofLane := ofAll
 		ofLane.Written = own.rules()

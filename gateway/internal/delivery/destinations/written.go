@@ -66,10 +66,15 @@ func (c cleared) covers(entry written, lastRewind string) bool {
 	return isOlder && slices.Contains(c.Rules, entry.Rules.Sum())
 }
 
-// adoptRules gives the rows that version 0.6 has written the rules of an unchanged mapping.
+// adoptRules gives rules to the rows that version 0.6 has written, which recorded only the mapping's checksum.
 func (h *holders) adoptRules(settings *config.Sink, known record.SinkState, rewind string) {
-	if len(h.Written) == 0 && known.Delivered > 0 && h.lastUsed(settings) && hiding.MayKeepKeys(settings) {
+	if len(h.Written) > 0 || known.Delivered == 0 || !hiding.MayKeepKeys(settings) {
+		return
+	}
+	if h.lastUsed(settings) {
 		h.add(hiding.RulesOf(settings.Mapping), rewind)
+	} else if len(h.Mappings) > 0 {
+		h.add(hiding.Assumed(settings.Mapping), rewind)
 	}
 }
 
@@ -77,6 +82,7 @@ func (h *holders) adoptRules(settings *config.Sink, known record.SinkState, rewi
 type LaneLog interface {
 	positions.Values
 	Topics() []string
+	Sink(name string) (record.SinkState, bool)
 }
 
 // CompareRules prepares the comparison of a sink's settings with its tables, from what all lanes know.
@@ -86,6 +92,8 @@ func CompareRules[L LaneLog](lanes []L, file *config.Config, name, former string
 	c = hiding.Comparison{File: file, Sink: name, Settings: &settings}
 	for _, l := range lanes {
 		h, _ := holdersOf(l, former)
+		known, _ := l.Sink(former)
+		h.adoptRules(&settings, known, "")
 		for _, rules := range h.rules() {
 			if !slices.ContainsFunc(c.Written, rules.Equal) {
 				c.Written = append(c.Written, rules)

@@ -2,10 +2,13 @@ package destinations
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/hiding"
+	"forebay/internal/base/preflight"
+	"forebay/internal/notice"
 	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/sqlite"
@@ -45,18 +48,33 @@ func TestTheOldestWrittenRulesAreKept(t *testing.T) {
 	}
 }
 
-func TestTheRowsOfVersion06GetOnlyTheRulesOfAnUnchangedMapping(t *testing.T) {
+func TestAChangeOfRulesInTheUpgradeFrom06IsReported(t *testing.T) {
 	t.Parallel()
 	upserts := sqlite.Kind().Defaults().(*sqlite.Settings)
 	upserts.Mode = "upsert"
-	withKey := func(key sinks.Secret) *config.Sink {
-		return &config.Sink{Mapping: &sinks.Mapping{Hash: []string{"id"}, HashKey: key}, Tables: []config.Table{{Kind: "sqlite", Settings: upserts}}}
+	hashing := func(key sinks.Secret, fields ...string) *config.Sink {
+		return &config.Sink{Mapping: &sinks.Mapping{Hash: fields, HashKey: key}, Tables: []config.Table{{Kind: "sqlite", Settings: upserts}}}
 	}
-	for key, want := range map[sinks.Secret]int{"one": 1, "two": 0} {
-		h := holders{Mappings: []Mapped{{Checksum: checksumOf(withKey("one"))}}}
-		h.adoptRules(withKey(key), record.SinkState{Delivered: 5}, "")
-		if len(h.Written) != want {
-			t.Errorf("got %v", h.Written)
+	someHash := strings.Repeat("ab", 32)
+	for name, c := range map[string]struct {
+		before, after *config.Sink
+		storedKey     string
+		warning       string
+	}{
+		"no change":        {hashing("one", "id"), hashing("one", "id"), someHash, ""},
+		"another key":      {hashing("one", "id"), hashing("two", "id"), someHash, "no record of how"},
+		"no longer hashed": {hashing("one", "id"), hashing(""), someHash, "no record of how"},
+		"newly hashed":     {hashing(""), hashing("one", "id"), "17", "was not hidden and is now hashed"},
+		"another column":   {hashing("one", "name"), hashing("two", "name"), "17", ""},
+	} {
+		h := holders{Mappings: []Mapped{{Checksum: checksumOf(c.before)}}}
+		h.adoptRules(c.after, record.SinkState{Delivered: 5}, "")
+		tables := []preflight.Outline{{Name: "t", Key: []string{"id"}, HasRows: true, SomeKey: c.storedKey}}
+		comparison := hiding.Comparison{File: new(config.Config), Sink: "s", Settings: c.after, Written: h.rules()}
+		comparison.Written = append(comparison.Written, comparison.Infer(tables)...)
+		got := strings.Join(notice.Texts(comparison.With(tables).Splits), " ")
+		if (got == "") != (c.warning == "") || !strings.Contains(got, c.warning) {
+			t.Errorf("%s: got %q, want %q", name, got, c.warning)
 		}
 	}
 }

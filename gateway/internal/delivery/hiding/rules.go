@@ -24,7 +24,7 @@ import (
 // Rules says how a mapping hides the value of each column. It is stored in the log, so it contains
 // neither a secret nor a mask. The zero value hides nothing. Each list has sorted, folded names.
 type Rules struct {
-	// KeyCheck is [mapping.HashKeyCheck].
+	// KeyCheck is [mapping.HashKeyCheck], or unknownKey.
 	KeyCheck string   `json:"key,omitempty"`
 	Hashed   []string `json:"hash,omitempty"`
 	Masked   []string `json:"mask,omitempty"`
@@ -64,6 +64,19 @@ func RulesOf(m *sinks.Mapping) (r Rules) {
 	}
 	return r
 }
+
+// unknownKey differs from the check value of every key.
+const unknownKey = "unknown"
+
+// Assumed returns the rules for rows that were written under a mapping of which there is no record. They
+// resemble those of the present mapping, but conflict with them in every hashed column.
+func Assumed(present *sinks.Mapping) Rules {
+	r := RulesOf(present)
+	r.KeyCheck = unknownKey
+	return r
+}
+
+func (r Rules) isAssumed() bool { return r.KeyCheck == unknownKey }
 
 func (r Rules) encoded() []byte {
 	text, _ := json.Marshal(r) // cannot fail for this type
@@ -137,7 +150,7 @@ func (r Rules) formOf(column string) form {
 	name := fold(column)
 	switch {
 	case r.Checksum != 0:
-		return form{unknown, fmt.Sprint(r.Checksum)}
+		return form{unknown, fmt.Sprint(r.Checksum, r.KeyCheck)}
 	case slices.Contains(r.Excluded, name), !r.includes(column):
 		return excluded
 	case slices.Contains(r.Masked, name):

@@ -52,11 +52,11 @@ func (c Comparison) With(tables []preflight.Outline) (r Result) {
 	now := RulesOf(c.Settings.Mapping)
 	for i := range tables {
 		table := &tables[i]
-		for _, was := range c.Written {
-			if column := changedColumn(table, was, now); column != "" {
-				r.Splits = append(r.Splits, c.split(table, column, was.formOf(column), now.formOf(column)))
-				break
-			}
+		conflicts := func(was Rules) bool { return changedColumn(table, was, now) != "" }
+		if at := slices.IndexFunc(c.Written, func(was Rules) bool { return !was.isAssumed() && conflicts(was) }); at >= 0 {
+			r.Splits = append(r.Splits, c.split(table, c.Written[at], now))
+		} else if slices.ContainsFunc(c.Written, conflicts) {
+			r.Splits = append(r.Splits, c.possibleSplit(table))
 		}
 		r.Misfits = append(r.Misfits, misfits(table, c.Settings.Mapping)...)
 	}
@@ -74,14 +74,24 @@ var someHash = strings.Repeat("9f", 32)
 
 var hashPattern = regexp.MustCompile(`[0-9a-f]{64}`)
 
-// FindsPlainKeys reports whether a table has a key without a hash, although the rules hash one of its
-// columns. That reveals rows of which the log knows nothing, such as those of an earlier program.
-func (c Comparison) FindsPlainKeys(tables []preflight.Outline) bool {
+// Infer deduces earlier rules from one stored key of each table, unless the log knows those rules. That
+// reveals the plain keys of an earlier program, and the hashed keys of a mapping that is only [Assumed].
+func (c Comparison) Infer(tables []preflight.Outline) []Rules {
+	if slices.ContainsFunc(c.Written, func(r Rules) bool { return !r.isAssumed() }) {
+		return nil
+	}
 	now := RulesOf(c.Settings.Mapping)
-	return slices.ContainsFunc(tables, func(table preflight.Outline) bool {
+	for _, table := range tables {
 		hashesKey := slices.ContainsFunc(table.Key, func(column string) bool { return now.formOf(column).name == hashed })
-		return hashesKey && table.SomeKey != "" && !hashPattern.MatchString(table.SomeKey)
-	})
+		hidesKey := slices.ContainsFunc(table.Key, func(column string) bool { return now.formOf(column) != plain })
+		switch hasHash := hashPattern.MatchString(table.SomeKey); {
+		case hashesKey && table.SomeKey != "" && !hasHash:
+			return []Rules{{}}
+		case !hidesKey && hasHash && len(c.Written) > 0:
+			return []Rules{Assumed(&sinks.Mapping{Hash: table.Key})}
+		}
+	}
+	return nil
 }
 
 // changedColumn returns a key column whose stored values may differ from those of new records, or "".
@@ -94,8 +104,21 @@ func changedColumn(table *preflight.Outline, was, now Rules) string {
 	return table.Key[at]
 }
 
-func (c Comparison) split(table *preflight.Outline, column string, was, now form) notice.Notice {
-	result, next := "new records add a second row instead of updating those rows, and deletes miss them", c.rebuilding(table)
+const splitResult = "new records add a second row instead of updating those rows, and deletes miss them"
+
+func (c Comparison) possibleSplit(table *preflight.Outline) notice.Notice {
+	return notice.Notice{
+		Code: notice.KeyRuleChanged, Subject: notice.Subject{Table: table.Name},
+		Message: fmt.Sprintf("table %q has rows from before an adoption or an upgrade, and the log has no record of how their keys were hashed. "+
+			"If hashKey or the hashing of a key column has changed since then, %s", table.Name, splitResult),
+		Next: "If neither has changed, run " + hint.Command("sinks dismiss", []string{c.Sink}, "--code", string(notice.KeyRuleChanged)) + ". " + c.rebuilding(table),
+	}
+}
+
+func (c Comparison) split(table *preflight.Outline, earlier, present Rules) notice.Notice {
+	column := changedColumn(table, earlier, present)
+	was, now := earlier.formOf(column), present.formOf(column)
+	result, next := splitResult, c.rebuilding(table)
 	if now.losesValue() {
 		result, next = "records can no longer identify their rows", "Restore the previous rule, or list the field in mapping.hash and then rebuild the table"
 	}

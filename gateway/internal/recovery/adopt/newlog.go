@@ -140,7 +140,7 @@ func (e *firstEntries) addSinks() error {
 		ahead := e.plan.ofLane(s.Offsets, e.lane)
 		maps.DeleteFunc(ahead, func(p positions.Partition, at record.Position) bool { return at.Next <= e.plan.Offsets[p].Next })
 		e.set(positions.AdoptedValues(s.Name, ahead)...)
-		e.set(destinations.AdoptedValues(e.config, s.Name, s.Destination, e.plan.FirstBatch, s.MarkedLanes > 0)...)
+		e.set(destinations.AdoptedValues(e.config, s.Name, s.Destination, e.plan.FirstBatch, s.MarkedLanes > 0, s.Rules)...)
 		deleted, err := e.plan.deletionValues(&s, e.lane)
 		if err != nil {
 			return err

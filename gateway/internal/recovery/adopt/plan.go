@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"forebay/gateway/internal/delivery/backfill"
+	"forebay/gateway/internal/delivery/hiding"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/api"
 	"forebay/internal/record"
@@ -75,6 +76,8 @@ type SinkPlan struct {
 	MarkedLanes uint32 `json:"markedLanes"`
 	// Deletions are the accepted deletions that the new log keeps.
 	Deletions []api.Deletion `json:"deletions,omitempty"`
+	// Rules are the rules that hide fields under which the destination may have received its rows.
+	Rules []hiding.Rules `json:"rules,omitempty"`
 }
 
 // ofLane returns a copy of the offsets of one of the new lanes.
@@ -137,6 +140,7 @@ func (f *findings) plan() (*Plan, error) {
 	p.Earlier = f.present.givenUp(f.now)
 	p.reportRefused()
 	p.reportPosts()
+	p.keepRules()
 	if err := p.keepDeletions(); err != nil {
 		return nil, err
 	}

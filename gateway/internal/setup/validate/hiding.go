@@ -32,9 +32,7 @@ func (s sinkCheck) checkRules(ctx context.Context, c hiding.Comparison, topics [
 		about.Uncheckedf("the rules could not be compared with the existing tables: %v", err)
 		return
 	}
-	if len(c.Written) == 0 && c.FindsPlainKeys(tables) {
-		c.Written = []hiding.Rules{{}}
-	}
+	c.Written = append(c.Written, c.Infer(tables)...)
 	found := c.With(tables)
 	for _, text := range notice.Texts(slices.Concat(found.Splits, found.Misfits)) {
 		about.Warnf("%s", text)
