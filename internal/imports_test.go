@@ -82,12 +82,12 @@ var allowed = map[string][]string{
 		storage + "repair/stopped", "replicate",
 	},
 	recovery + "adopt": {
-		delivery + "deletions", delivery + "backfill", cluster + "membership", gateway + "config", delivery + "destinations", recovery + "waltool", delivery + "positions",
+		delivery + "deletions", delivery + "backfill", cluster + "membership", gateway + "config", delivery + "destinations", delivery + "hiding", recovery + "waltool", delivery + "positions",
 		delivery + "sinkbuild", delivery + "sinkstate", "internal/api", "internal/readback", storage + "datadir", storage + "repair/stopped",
 		"receiver", "replicate", "sinks",
 	},
 	recovery + "replay": {
-		delivery + "deletions", delivery + "aging", gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "topicinfo",
+		delivery + "deletions", delivery + "aging", gateway + "config", delivery + "destinations", delivery + "hiding", delivery + "logpoint", recovery + "waltool", delivery + "topicinfo",
 		delivery + "positions", delivery + "sinkbuild", "internal/api", storage + "datadir", "receiver", "sinks",
 	},
 	setup + "validate": {
