@@ -5,7 +5,7 @@
 #   make packages         Build a .deb, .rpm, .tar.gz and container image for each of ARCHES, with
 #                         checksums, in dist/.
 #   make try-packages     Install, upgrade, run and remove those packages on THIS machine.
-#                         Requires root, Debian, Java 17 and Maven.
+#                         Requires root, Debian, Java 25 and Maven.
 #
 # Tests
 #   make test             Run the tests that require only Go, and report which tests were skipped.
@@ -16,7 +16,7 @@
 #   make cross            Build and vet everything, including the tests, for the other platforms,
 #                         without running anything.
 #   make e2e              Run the end-to-end tests against a real Kafka, and check the unit file.
-#                         Requires Java 17, Maven and systemd-analyze.
+#                         Requires Java 25, Maven and systemd-analyze.
 #   make scenarios        Run selected tests from gateway/internal/test/e2e, for example with
 #                         ONLY='KillNine|MaxRate'.
 #   make sinks            Test the sinks against real PostgreSQL, MariaDB, MySQL, Kafka and MinIO
@@ -25,7 +25,7 @@
 #                         ClickHouse, which `.ci/run smoke` installs.
 #   make debezium         Copy a table and whole databases with a real Debezium through three nodes,
 #                         and test `audit --source`.
-#                         Requires Java 17, Maven, PostgreSQL and MySQL.
+#                         Requires Java 25, Maven, PostgreSQL and MySQL.
 #   make connect          Compare imported connectors with a real Kafka Connect, and switch over.
 #                         `.ci/run connect` installs what it requires.
 #   make last-manual      Run the examples and recipes in the last release's manual against this
@@ -52,14 +52,14 @@
 #   make seeds            Run a modeled cluster 10,000 times, and the real Raft implementation on real
 #                         storage 500 times.
 #   make seeds-recovery   Run 300 randomly generated scenarios of failures and repairs, and 20 more
-#                         against real servers. Requires Java 17, Maven and .ci/servers.
+#                         against real servers. Requires Java 25, Maven and .ci/servers.
 #
 # Benchmarks (PROFILE=DIR saves CPU profiles of bench-typed, -jdbc, -tables, -iceberg and -merge)
 #   make bench            Measure the gateway's resource usage as the workload grows, its recovery time,
-#                         record latency, and where it spends its time. Requires root, Java 17, Maven
+#                         record latency, and where it spends its time. Requires root, Java 25, Maven
 #                         and 70 GB of disk space.
 #   make peers            Compare Forebay with Kafka Connect, Flume and Spark on the same topics. Takes
-#                         more than an hour. Requires Java 17, Maven and 20 GB of disk space.
+#                         more than an hour. Requires Java 25, Maven and 20 GB of disk space.
 #   make bench-log        Measure the log's append, read, open, retention and verify operations.
 #                         Requires 10 GB of disk space.
 #   make bench-cluster    Compare three nodes with a bare Raft loop, and measure how a wiped node
@@ -72,14 +72,14 @@
 #                         Requires pip.
 #   make bench-jdbc       Deliver RECORDS=600000 records from Kafka to PostgreSQL, and compare with
 #                         Debezium's JDBC sink. ONLY=JDBC, JDBCAvro or JDBCUpserts selects one part.
-#                         Requires Java 17, Maven, PostgreSQL and .ci/install-registry.
+#                         Requires Java 25, Maven, PostgreSQL and .ci/install-registry.
 #   make bench-tables     Deliver 200 topics to 200 PostgreSQL tables, and compare with Debezium's JDBC
 #                         sink (ONLY=Tables, or Tables/many-sinks, Tables/one-sink or Tables/jdbc).
 #                         Also measures a backlog of 10,000 batches (ONLY=CatchUp), 300 Parquet sinks
 #                         (ONLY=ParquetSinks) and the cost of the continuous audit (ONLY=Audit).
 #                         ONLY=SourceAudit compares 10 million rows with `audit --source`.
 #                         SCALE=0.1 runs a tenth of that, and IDLE=600 extends the idle phase to 600 s.
-#                         Requires Java 17, Maven and PostgreSQL.
+#                         Requires Java 25, Maven and PostgreSQL.
 #   make bench-iceberg    Deliver RECORDS=3000000 records from Kafka to Iceberg, and compare with
 #                         iceberg-kafka-connect. ONLY=Iceberg or ONLY=IcebergAvro selects one format.
 #                         Requires .ci/install-iceberg, .ci/install-readers and .ci/install-registry.
@@ -92,10 +92,10 @@
 #   make bench-runs       Measure peak memory when delivering runs of 64 MiB and 1 GiB to Iceberg and S3.
 #                         Requires .ci/install-iceberg and .ci/servers.
 #   make bench-replay     Compare a replay of GB=5 gigabytes with a recovery, and measure a sink's delay
-#                         during a rewind. Requires Java 17, Maven and 20 GB of disk space.
+#                         during a rewind. Requires Java 25, Maven and 20 GB of disk space.
 #   make bench-backfill   Compare a backfill of GB=5 gigabytes with normal ingestion, and measure
 #                         another sink's delay. ONLY=file or ONLY=postgres selects one sink.
-#                         Requires Java 17, Maven, PostgreSQL and 20 GB of disk space.
+#                         Requires Java 25, Maven, PostgreSQL and 20 GB of disk space.
 
 GO       ?= go
 TOOLS    := $(CURDIR)/.tools
@@ -177,7 +177,7 @@ test-long: test-program
 test: test-program
 	$(RUN_WITH_PROGRAM) -skip '^$(LONG_TESTS)$$' $(SLOWEST) $(TESTED)
 	@echo "skipped: the seeded scenarios and other CPU-heavy tests (make test-long)"
-	@echo "skipped: end-to-end tests against a real Kafka (make e2e, requires Java 17 and Maven), sink tests against real servers (make sinks) and benchmarks (make bench)"
+	@echo "skipped: end-to-end tests against a real Kafka (make e2e, requires Java 25 and Maven), sink tests against real servers (make sinks) and benchmarks (make bench)"
 	@echo "skipped: tests of the web UI in Chromium, the alerts in Prometheus and HTTP ingestion while nodes are killed (make e2e), the packages (make try-packages) and the Helm chart (make kubernetes)"
 	@[ "$$(id -u)" = 0 ] || echo "skipped: the test of file ownership after a repair run as root (requires root)"
 	@[ "$$(uname)" = Linux ] || echo "skipped: the test of an Iceberg table written by release 0.5 (requires Linux)"
@@ -315,8 +315,8 @@ torture:
 	  { FOREBAY_E2E=1 FOREBAY_TORTURE=$(TORTURE) $(GO) test -count 1 -timeout 60m -v ./internal/test/torture 2>&1 || touch $$out.failed; \
 	    $(MAKE) --no-print-directory fuzz FUZZTIME=$(TORTURE_FUZZ) 2>&1 || touch $$out.failed; } | tee $$out; \
 	  echo; echo "totals:"; grep -E '(states|damages|sectors) tried' $$out; \
-	  awk '/^fuzz: elapsed/ { for (i = 1; i < NF; i++) if ($$i == "execs:") n = $$(i+1) } \
-	    /^ok / { sum += n; n = 0 } END { print "fuzz: " sum " executions" }' $$out; \
+	  awk '/^fuzz: elapsed/ { for (i = 1; i < NF; i++) if ($$i == "execs:") sum += $$(i+1) } \
+	    END { print "fuzz: " sum " executions" }' $$out; \
 	  [ ! -e $$out.failed ]
 
 torture-quick:
@@ -426,10 +426,10 @@ $(GOFUMPT):
 	GOBIN=$(TOOLS) $(GO) install mvdan.cc/gofumpt@v0.12.0
 
 $(LINT):
-	$(LESS_GC) GOBIN=$(TOOLS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+	$(LESS_GC) GOBIN=$(TOOLS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 
 $(NFPM):
-	GOBIN=$(TOOLS) $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.0
+	GOBIN=$(TOOLS) $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
 
 clean:
 	rm -rf forebay dist $(TOOLS)
