@@ -21,7 +21,8 @@ const maxIndexBytes = 8 << 20
 // emptyFooter lets the library describe the schema.
 func (s *Schema) emptyFooter() (format.FileMetaData, error) {
 	var empty bytes.Buffer
-	if err := pq.NewGenericWriter[any](&empty, s.root).Close(); err != nil {
+	// A GenericWriter would need memory that doubles with each level of nested lists.
+	if err := pq.NewWriter(&empty, s.root).Close(); err != nil {
 		return format.FileMetaData{}, err
 	}
 	file, err := pq.OpenFile(bytes.NewReader(empty.Bytes()), int64(empty.Len()))
