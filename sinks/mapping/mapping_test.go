@@ -223,7 +223,7 @@ func TestCompileErrors(t *testing.T) {
 // Each builtin of expr is allowed, replaced by a function of the same name, or refused. A builtin
 // that a new version adds fails this test until somebody decides.
 func TestEveryBuiltinIsJudged(t *testing.T) {
-	refused := strings.Fields(`now date duration timezone fromJSON sortBy groupBy uniq toPairs fromPairs flatten splitAfter`)
+	refused := strings.Fields(`now date duration timezone fromJSON sortBy groupBy uniq toPairs fromPairs flatten splitAfter log2 merge`)
 	judged := map[string]string{}
 	for _, n := range refused {
 		judged[n] = "refused"

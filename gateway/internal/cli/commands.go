@@ -1,6 +1,9 @@
 package cli
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
 
 // addCommands adds the commands of the top level, each under the task that it serves.
 func (p *program) addCommands(root *cobra.Command) {
@@ -15,6 +18,23 @@ func (p *program) addCommands(root *cobra.Command) {
 	root.SetHelpCommandGroupID(getHelp)
 	root.SetCompletionCommandGroupID(getHelp)
 	addCompletion(root)
+	omitSwitchValues(root)
+}
+
+// switchValue hides the method IsBoolFlag, for which pflag appends "[=true|false]" to a flag's name.
+type switchValue struct{ pflag.Value }
+
+// omitSwitchValues makes --help list a boolean flag by its name alone.
+func omitSwitchValues(root *cobra.Command) {
+	printUsage := root.UsageFunc()
+	root.SetUsageFunc(func(c *cobra.Command) error {
+		c.Flags().VisitAll(func(f *pflag.Flag) {
+			if f.Value.Type() == "bool" {
+				f.Value = switchValue{f.Value}
+			}
+		})
+		return printUsage(c)
+	})
 }
 
 // addCompletion adds cobra's completion command and gives it examples, which it lacks by default.

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"uuid"
 
 	"github.com/apache/iceberg-go"
-	"github.com/google/uuid"
 
 	"forebay/internal/base/preflight"
 	"forebay/internal/typed"
@@ -83,7 +83,8 @@ func acceptsText(t iceberg.Type, text string) bool {
 	case iceberg.FixedType:
 		return len(text) == t.Len()
 	case iceberg.UUIDType:
-		return uuid.Validate(text) == nil
+		_, err := uuid.Parse(text)
+		return err == nil
 	case iceberg.BooleanType:
 		return converts(typed.Bool)
 	case iceberg.Int32Type, iceberg.Int64Type, iceberg.Float32Type, iceberg.Float64Type, iceberg.DecimalType:

@@ -54,13 +54,7 @@ func Of(err error, literals map[string]bool) error {
 	return fmt.Errorf("%s (at character %d)", strings.ToValidUTF8(msg, "\uFFFD"), exprErr.Column+1)
 }
 
-// These constants are expr's message for a field of a text or a list, and the advice that is added
-// to it.
-const (
-	// nameAsIndex is expr's message for a field of a text or a list.
-	nameAsIndex  = "invalid operation: int(string)"
-	decodeAdvice = "text and lists have no fields; decode text first, as in json(value)"
-)
+const decodeAdvice = "text and lists have no fields; decode text first, as in json(value)"
 
 // goType matches the name of any type that the value of an expression can have.
 const goType = `(?:\[\]|map\[string\])*(?:<nil>|nil|bool|int|uint8|float64|string|interface \{\}|mapping\.bigInt)`
@@ -94,10 +88,11 @@ func reword(msg string, literals map[string]bool) string {
 		if !literals[m[1]] {
 			m[1] = Quote(m[1])
 		}
-		return fmt.Sprintf("cannot fetch %s from %s", m[1], m[2])
-	}
-	if msg == nameAsIndex {
-		return msg + ": " + decodeAdvice
+		msg = fmt.Sprintf("cannot fetch %s from %s", m[1], m[2])
+		if isTextOrList := m[2] == "string" || strings.HasPrefix(m[2], "[]"); isTextOrList {
+			msg += ": " + decodeAdvice
+		}
+		return msg
 	}
 	if typesOnly.MatchString(msg) {
 		return msg

@@ -3,8 +3,7 @@ package planning
 import (
 	"net/netip"
 	"strings"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"forebay/internal/typed"
 	"forebay/internal/typed/colkind"
@@ -25,7 +24,8 @@ func AcceptsText(l *sqlmodel.Layout, c *sqlmodel.Column, text string) bool {
 func serverMayParse(c *sqlmodel.Column, text string) bool {
 	switch c.StoredType().Base {
 	case "uuid":
-		return uuid.Validate(text) == nil
+		_, err := uuid.Parse(text)
+		return err == nil
 	case "inet", "cidr", "inet4", "inet6":
 		address, _, _ := strings.Cut(text, "/")
 		_, err := netip.ParseAddr(address)

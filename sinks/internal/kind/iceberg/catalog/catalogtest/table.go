@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strconv"
 	"time"
+	"uuid"
 
 	"github.com/apache/iceberg-go"
-	"github.com/google/uuid"
 
 	"forebay/sinks/internal/kind/iceberg/catalog"
 )
@@ -35,7 +35,7 @@ func newMetadata(t catalog.NewTable) (*catalog.Metadata, error) {
 	version, err := strconv.Atoi(t.Properties["format-version"])
 	delete(t.Properties, "format-version")
 	return &catalog.Metadata{
-		FormatVersion: version, UUID: uuid.NewString(), Location: t.Location, LastUpdatedMS: time.Now().UnixMilli(),
+		FormatVersion: version, UUID: uuid.New().String(), Location: t.Location, LastUpdatedMS: time.Now().UnixMilli(),
 		LastColumnID: last, Schemas: []*iceberg.Schema{schema}, CurrentSchemaID: schema.ID,
 		Specs:      []iceberg.PartitionSpec{iceberg.NewPartitionSpec(fields...)},
 		Properties: t.Properties, CurrentSnapshotID: new(int64(-1)), Refs: map[string]catalog.Ref{},
