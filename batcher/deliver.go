@@ -240,8 +240,7 @@ func (w *worker) advance(ctx context.Context) error {
 	err := w.callWithTimeout(ctx, "advance", func(ctx context.Context) error {
 		return sink.Advanced(ctx, next, oldest)
 	})
-	var panicked *PanicError
-	if errors.As(err, &panicked) {
+	if _, ok := errors.AsType[*PanicError](err); ok {
 		return err
 	}
 	text := ""

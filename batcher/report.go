@@ -94,8 +94,7 @@ func (w *worker) logFailure(state State, err error) {
 	if w.job != nil {
 		attrs = append(attrs, "batch", w.job.id.String())
 	}
-	var panicked *PanicError
-	if errors.As(err, &panicked) {
+	if panicked, ok := errors.AsType[*PanicError](err); ok {
 		attrs = append(attrs, "stack", string(panicked.Stack))
 	}
 	switch state {

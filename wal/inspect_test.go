@@ -42,8 +42,7 @@ func TestVerifyTellsTornFromDamaged(t *testing.T) {
 		t.Error(diff)
 	}
 	for _, err := range mustInspect(t, im.cfg.Dir).Entries(20) {
-		var torn *Torn
-		if !errors.As(err, &torn) {
+		if _, ok := errors.AsType[*Torn](err); !ok {
 			t.Fatalf("reading a torn tail: %v", err)
 		}
 	}

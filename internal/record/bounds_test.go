@@ -278,8 +278,7 @@ func TestABombOfSpans(t *testing.T) {
 	if got := allocated(func() { _, err = record.ParseSummary(block) }); got > 1<<20 {
 		t.Errorf("allocated %d", got)
 	}
-	var format *record.FormatError
-	if !errors.As(err, &format) {
+	if _, ok := errors.AsType[*record.FormatError](err); !ok {
 		t.Errorf("got %v, want a *FormatError", err)
 	}
 }

@@ -249,8 +249,7 @@ func TestEveryPrefixIsRefused(t *testing.T) {
 	for i, block := range golden(t) {
 		for n := range block {
 			records, err := decode(block[:n], nil)
-			var format *record.FormatError
-			if !errors.As(err, &format) {
+			if _, ok := errors.AsType[*record.FormatError](err); !ok {
 				t.Fatalf("%s cut to %d of %d bytes: %d records, %v", methods[i], n, len(block), len(records), err)
 			}
 		}

@@ -75,8 +75,7 @@ func (t *oracle) take(w *World, index uint64, e entry) {
 	out := state.Outcome{}
 	if e.data != nil {
 		out = t.ref.Apply(index, e.data)
-		var fatal *state.FatalError
-		if errors.As(out.Err, &fatal) {
+		if _, ok := errors.AsType[*state.FatalError](out.Err); ok {
 			w.fail("%v", out.Err)
 		}
 		if w.tracing {

@@ -149,8 +149,7 @@ func (f TLSFiles) load() (*certificates, error) {
 	}
 	pem, err := os.ReadFile(f.CA)
 	if err != nil {
-		var path *fs.PathError
-		if errors.As(err, &path) {
+		if path, ok := errors.AsType[*fs.PathError](err); ok {
 			err = path.Err
 		}
 		return nil, fmt.Errorf("reading the CA certificates in %s: %w", f.CA, err)

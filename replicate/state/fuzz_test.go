@@ -117,8 +117,7 @@ func goOn(t *testing.T, s *State, entries [][]byte) {
 			return
 		}
 		out := s.Apply(index, e)
-		var fatal *FatalError
-		if errors.As(out.Err, &fatal) {
+		if _, ok := errors.AsType[*FatalError](out.Err); ok {
 			if s.AppliedIndex() == index {
 				t.Fatal("an entry that cannot be read was applied")
 			}

@@ -59,9 +59,9 @@ func (lib textLibrary) find(a ...any) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	at := strings.Index(s, part)
-	if at < 0 {
+	before, _, ok := strings.Cut(s, part)
+	if !ok {
 		return -1, nil
 	}
-	return utf8.RuneCountInString(s[:at]), nil
+	return utf8.RuneCountInString(before), nil
 }

@@ -22,8 +22,7 @@ func (r *evaluation) reason(err error) error { return reason.Of(err, r.findings.
 
 // oneLine drops the source excerpt that expr prints below a compile error.
 func oneLine(err error) error {
-	var fe *file.Error
-	if errors.As(err, &fe) {
+	if fe, ok := errors.AsType[*file.Error](err); ok {
 		if strings.Contains(fe.Message, "exceeds maximum allowed nodes") {
 			return fmt.Errorf("contains more than %d operations and values: shorten the expression", syntax.MaxNodes)
 		}

@@ -50,8 +50,7 @@ func (e *serverError) Error() string { return e.text }
 
 // numberOf returns the number of a server's error, or 0.
 func numberOf(err error) uint16 {
-	var e *serverError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*serverError](err); ok {
 		return e.number
 	}
 	return 0

@@ -99,8 +99,7 @@ func (s *Settings) connConfig(env sinks.Env) (*pgconn.Config, error) {
 	if err == nil && hostaddrAlone(config) != "" {
 		config, err = pgconn.ParseConfig(withKeyword(dsn, "host", hostaddrAlone(config)))
 	}
-	var parse *pgconn.ParseConfigError
-	if errors.As(err, &parse) {
+	if parse, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
 		bare := *parse
 		bare.ConnString = ""
 		_, reason, _ := strings.Cut(bare.Error(), "`: ")

@@ -29,8 +29,7 @@ func (e *serverError) Error() string { return e.text }
 
 // stateOf returns the SQLSTATE of an error, or "".
 func stateOf(err error) string {
-	var e *serverError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*serverError](err); ok {
 		return e.state
 	}
 	return ""

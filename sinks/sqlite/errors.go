@@ -18,8 +18,7 @@ var errMoved = errors.New("the database file was moved, removed or replaced whil
 func code(err error) int { return extendedCode(err) & 0xff }
 
 func extendedCode(err error) int {
-	var e *driver.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*driver.Error](err); ok {
 		return e.Code()
 	}
 	return 0

@@ -117,8 +117,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 // printError prints an error. Each problem of a configuration gets its own line, in a form that
 // editors understand.
 func (p *program) printError(err error) {
-	var problems config.Problems
-	if errors.As(err, &problems) {
+	if problems, ok := errors.AsType[config.Problems](err); ok {
 		for _, problem := range problems {
 			fmt.Fprintln(p.err, problem)
 		}

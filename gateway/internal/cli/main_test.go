@@ -78,8 +78,7 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 		command = command[2:]
 	}
 	err = ts.Exec(command[0], command[1:]...)
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		code = exit.ExitCode()
 	} else {
 		ts.Check(err)

@@ -78,8 +78,7 @@ func (e *IdentityError) Unwrap() error { return ErrForeignData }
 // WithRepair adds the repair command to an IdentityError. It leaves other errors unchanged.
 // configFlag leads that command to the node's configuration.
 func WithRepair(err error, configFlag string) error {
-	var lost *IdentityError
-	if !errors.As(err, &lost) {
+	if _, ok := errors.AsType[*IdentityError](err); !ok {
 		return err
 	}
 	return fmt.Errorf("%w: run `forebay wal repair %s` to recreate the file, after which the node resumes from its log", err, configFlag)

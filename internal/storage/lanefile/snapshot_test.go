@@ -64,8 +64,7 @@ func TestSnapshotDamageIsFound(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := ReadSnapshot(path)
-		var bad *SnapshotError
-		if !errors.As(err, &bad) {
+		if _, ok := errors.AsType[*SnapshotError](err); !ok {
 			t.Errorf("%s at %d: error is %v", what, at, err)
 		}
 	}

@@ -150,8 +150,7 @@ func (s *Scanner) Frame() (Header, []byte, *BadFrame) {
 
 func (s *Scanner) bad(off int64, err error) *BadFrame {
 	f := &BadFrame{Offset: off, Index: s.Next, Expected: "a complete frame", Found: err.Error()}
-	var fe *frameError
-	if errors.As(err, &fe) {
+	if fe, ok := errors.AsType[*frameError](err); ok {
 		f.Expected, f.Found = fe.expected, fe.found
 	}
 	return f

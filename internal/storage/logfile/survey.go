@@ -138,8 +138,7 @@ func (s *Survey) readManifest() (bool, error) {
 		return true, s.unreadable(ManifestName, int64(len(b)), err)
 	}
 	c, seals, lost, err := decodeManifest(b, s.Paths.Manifest)
-	var newer *VersionError
-	if errors.As(err, &newer) {
+	if _, ok := errors.AsType[*VersionError](err); ok {
 		return false, err
 	}
 	if err != nil {
@@ -165,8 +164,7 @@ func (s *Survey) readMark(b []byte, unread error) error {
 		return s.unreadable(MarkName, int64(len(b)), unread)
 	}
 	m, err := decodeMarks(b, s.Paths.Mark)
-	var newer *VersionError
-	if errors.As(err, &newer) {
+	if _, ok := errors.AsType[*VersionError](err); ok {
 		return err
 	}
 	if err != nil {

@@ -272,12 +272,11 @@ func TestMendWhateverIsDamaged(t *testing.T) {
 			told += damageSomewhere(t, cfg.Dir, rnd) + "; "
 		}
 		l, err := wal.Open(cfg)
-		var damage *logfile.CorruptError
 		if err == nil {
 			logtest.MustClose(t, l) // the damage is a torn tail, or hit the mark's older slot
 			continue
 		}
-		if !errors.As(err, &damage) {
+		if _, ok := errors.AsType[*logfile.CorruptError](err); !ok {
 			t.Fatalf("seed %d: %s%v", seed, told, err)
 		}
 		h, err := repair.HoldWith(logtest.QuickFiles{}, cfg.Dir, noWait)

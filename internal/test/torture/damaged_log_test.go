@@ -194,12 +194,10 @@ func saysDamage(err error, dir string) error {
 	if errors.Is(err, errWrong) {
 		return err
 	}
-	var newer *wal.VersionError
-	if errors.As(err, &newer) {
+	if _, ok := errors.AsType[*wal.VersionError](err); ok {
 		return nil
 	}
-	var bad *wal.CorruptError
-	if !errors.As(err, &bad) {
+	if _, ok := errors.AsType[*wal.CorruptError](err); !ok {
 		return fmt.Errorf("neither a CorruptError nor a VersionError: %w", err)
 	}
 	for _, part := range []string{dir, "expected", "found", "forebay wal verify"} {

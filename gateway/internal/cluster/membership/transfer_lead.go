@@ -84,8 +84,7 @@ func (m *Manager) StepDown(ctx context.Context, node string) (api.Change, error)
 	} else if !slices.ContainsFunc(m.node.Hub().Peers(), func(p peer.Status) bool { return p.Node == node }) {
 		err = forward.Refuse(api.ErrNotFound, "%s is not a member of this cluster (see `forebay operator peers`)", node)
 	} else if _, err = m.node.Hub().Call(ctx, node, stepDownCall, nil); err != nil {
-		var said *peer.RemoteError
-		if errors.As(err, &said) {
+		if said, ok := errors.AsType[*peer.RemoteError](err); ok {
 			err = forward.Refuse(api.ErrNotLeader, "%s: %s", node, said.Words)
 		} else {
 			err = forward.Refuse(api.ErrNotLeader, "%s is not responding and may not have received the request (if it is down, its lanes fail over automatically): %w", node, err)

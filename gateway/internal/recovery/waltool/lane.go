@@ -84,8 +84,7 @@ func noLog(dir string, err error) error {
 
 // byHand adds advice to damage that blocks every command: a damaged swap file or directory.
 func byHand(err error) error {
-	var damage *logfile.CorruptError
-	if errors.As(err, &damage) {
+	if damage, ok := errors.AsType[*logfile.CorruptError](err); ok {
 		return fmt.Errorf(`%w: %s; for the manual procedure, see "The log is damaged" in ops/RUNBOOK.md`,
 			ErrNotRepairable, damage.Describe())
 	}
@@ -128,8 +127,7 @@ func raftLog(e *repair.Entry) *raft.Log {
 // State rebuilds the lane's state at the end of the log. It ignores a torn tail.
 func (l *Lane) State() (*state.State, error) {
 	st, err := stopped.Rebuild(l.Dir, l.first(), math.MaxUint64, l.entries)
-	var torn *logfile.Torn
-	if errors.As(err, &torn) {
+	if _, ok := errors.AsType[*logfile.Torn](err); ok {
 		err = nil
 	}
 	return st, err

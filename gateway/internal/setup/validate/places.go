@@ -121,8 +121,7 @@ func stateIn(dir string) (*state.State, error) {
 		}
 	}
 	st, err := stopped.Rebuild(dir, log.First(), math.MaxUint64, entries)
-	var torn *wal.Torn
-	if errors.As(err, &torn) { // a torn tail was never acknowledged
+	if _, ok := errors.AsType[*wal.Torn](err); ok { // a torn tail was never acknowledged
 		err = nil
 	}
 	return st, err

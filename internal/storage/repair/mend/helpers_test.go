@@ -194,8 +194,7 @@ func damageOf(t *testing.T, cfg wal.Config) error {
 		mustClose(t, l)
 		t.Fatal("the damaged log was opened")
 	}
-	var damage *wal.CorruptError
-	if !errors.As(err, &damage) {
+	if _, ok := errors.AsType[*wal.CorruptError](err); !ok {
 		t.Fatalf("%v, want a CorruptError", err)
 	}
 	return err

@@ -231,15 +231,12 @@ func trusted(peers []string, damage error) []string {
 
 // places returns the damaged places and the distrusted entries that an error names.
 func places(err error) (damage []*logfile.CorruptError, distrust []repair.Run) {
-	var rot *RotError
-	var corrupt *logfile.CorruptError
-	if errors.As(err, &rot) {
+	if rot, ok := errors.AsType[*RotError](err); ok {
 		damage = append(damage, rot.Damage...)
-	} else if errors.As(err, &corrupt) {
+	} else if corrupt, ok := errors.AsType[*logfile.CorruptError](err); ok {
 		damage = append(damage, corrupt)
 	}
-	var differs *DifferentError
-	if errors.As(err, &differs) {
+	if differs, ok := errors.AsType[*DifferentError](err); ok {
 		distrust = append(distrust, repair.Run{First: differs.Index, Last: differs.Index})
 		damage = append(damage, &logfile.CorruptError{Index: differs.Index})
 	}

@@ -104,8 +104,7 @@ func Rebuild(dir string, first, last uint64, entries Entries) (*state.State, err
 		}
 		if e.Type == raft.LogCommand {
 			out := st.Apply(e.Index, e.Data)
-			var fatal *state.FatalError
-			if errors.As(out.Err, &fatal) {
+			if _, ok := errors.AsType[*state.FatalError](out.Err); ok {
 				return st, out.Err
 			}
 		}

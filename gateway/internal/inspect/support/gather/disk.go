@@ -16,8 +16,7 @@ import (
 // addConfig adds a configuration. For an invalid one it adds only the locations of the problems,
 // because it is not known which parts of such a file are secret.
 func addConfig(r *support.Report, file *config.File, invalid error) {
-	var problems config.Problems
-	if errors.As(invalid, &problems) {
+	if problems, ok := errors.AsType[config.Problems](invalid); ok {
 		for _, problem := range problems {
 			r.Lacks("config.toml", fmt.Errorf("line %d is invalid; run forebay validate for details", problem.Line))
 		}
