@@ -7,7 +7,7 @@
   <properties>
     <flume.version>1.11.0</flume.version>
     <!-- The source asks for 2.7.2, with a class of kafka_2.13 that it names and never runs. -->
-    <kafka.version>4.1.1</kafka.version>
+    <kafka.version>4.4.0</kafka.version>
     <slf4j.version>1.7.36</slf4j.version>
   </properties>
   <dependencies>

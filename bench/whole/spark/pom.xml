@@ -5,8 +5,8 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <spark.version>4.0.1</spark.version>
-    <kafka.version>4.1.1</kafka.version>
+    <spark.version>4.3.0</spark.version>
+    <kafka.version>4.4.0</kafka.version>
   </properties>
   <dependencies>
     <dependency><groupId>org.apache.spark</groupId><artifactId>spark-streaming_2.13</artifactId><version>${spark.version}</version></dependency>

@@ -20,8 +20,8 @@ const (
 	JDBCSink       Plugin = "io.debezium:debezium-connector-jdbc:3.3.1.Final"
 	IcebergSink    Plugin = "org.apache.iceberg:iceberg-kafka-connect:1.12.0 " +
 		"org.apache.iceberg:iceberg-parquet:1.12.0 org.apache.iceberg:iceberg-orc:1.12.0 " +
-		"org.apache.hadoop:hadoop-client-api:3.4.2 org.apache.hadoop:hadoop-client-runtime:3.4.2"
-	FileSink Plugin = "org.apache.kafka:connect-file:4.1.1"
+		"org.apache.hadoop:hadoop-client-api:3.5.0 org.apache.hadoop:hadoop-client-runtime:3.5.0"
+	FileSink Plugin = "org.apache.kafka:connect-file:4.4.0"
 	// AvroConverter is Apicurio's, because Confluent's is not in Maven Central.
 	AvroConverter Plugin = "io.apicurio:apicurio-registry-utils-converter:2.6.13.Final"
 )
@@ -42,8 +42,8 @@ const onlyCentral = `<settings><mirrors><mirror>
 
 func workerJars(tb testing.TB) string {
 	tb.Helper()
-	return fetch(tb, "", "org.apache.kafka:connect-runtime:4.1.1",
-		"org.apache.logging.log4j:log4j-slf4j-impl:2.24.3", "org.apache.logging.log4j:log4j-core:2.24.3")
+	return fetch(tb, "", "org.apache.kafka:connect-runtime:4.4.0",
+		"org.apache.logging.log4j:log4j-slf4j-impl:2.26.1", "org.apache.logging.log4j:log4j-core:2.26.1")
 }
 
 // jars leaves out what the plugin must share with the worker.

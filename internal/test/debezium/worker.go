@@ -28,7 +28,7 @@ import (
 func Needed(tb testing.TB) {
 	tb.Helper()
 	if os.Getenv("FOREBAY_DEBEZIUM") == "" {
-		tb.Skip("skipped: needs a real Debezium; run make debezium (Java 17, Maven, PostgreSQL, MySQL)")
+		tb.Skip("skipped: needs a real Debezium; run make debezium (Java 25, Maven, PostgreSQL, MySQL)")
 	}
 }
 

@@ -35,7 +35,7 @@ type Options struct {
 
 // OnS3 returns the settings for a catalog that vends the address and the keys of an S3 store.
 func OnS3() map[string]string {
-	return map[string]string{"spark.driver.extraClassPath": testserver.Installed("iceberg", "lib", "iceberg-aws-bundle-1.10.0.jar")}
+	return map[string]string{"spark.driver.extraClassPath": testserver.Installed("iceberg", "lib", "iceberg-aws-bundle-1.12.0.jar")}
 }
 
 // Session is a process that ends with the test. One goroutine uses it at a time.
@@ -50,9 +50,9 @@ type Session struct {
 func Start(tb testing.TB, o Options) *Session {
 	tb.Helper()
 	settings, errSettings := json.Marshal(o.Settings)
-	cmd := exec.Command("python3", "-c", script, o.Catalog, string(settings), o.Functions)
+	cmd := exec.Command(testserver.Python(tb), "-c", script, o.Catalog, string(settings), o.Functions)
 	cmd.Dir = tb.TempDir()
-	cmd.Env = append(os.Environ(), "PYTHONPATH="+testserver.Installed("readers"), "SPARK_LOCAL_IP=127.0.0.1",
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+testserver.Installed("readers"), "SPARK_LOCAL_IP=127.0.0.1", "PYSPARK_PYTHON="+cmd.Path,
 		"AWS_EC2_METADATA_DISABLED=true", "AWS_REGION=us-east-1")
 	cmd.SysProcAttr = system.Child(true)
 	log, errLog := os.Create(filepath.Join(cmd.Dir, "log"))

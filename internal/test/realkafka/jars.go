@@ -29,7 +29,7 @@ const Require = "FOREBAY_E2E"
 func jars(tb testing.TB) string {
 	tb.Helper()
 	if os.Getenv(Require) == "" {
-		tb.Skipf("skipped: needs a real Kafka; run it with %s=1 (Java 17 and Maven)", Require)
+		tb.Skipf("skipped: needs a real Kafka; run it with %s=1 (Java 25 and Maven)", Require)
 	}
 	for _, program := range []string{"java", "mvn"} {
 		if _, err := exec.LookPath(program); err != nil {

@@ -70,7 +70,7 @@ func SecureHadoop(tb testing.TB, kdc *KDC) *HDFS {
 
 func startHadoop(tb testing.TB, more map[string]string, flags ...string) *HDFS {
 	tb.Helper()
-	java := Program(tb, "java", "/usr/bin")
+	java := defaultProgram(tb, "java")
 	lib := Installed("hadoop", "lib")
 	if _, err := os.Stat(lib); err != nil {
 		tb.Fatalf("%s is set, but there is no Hadoop: run .ci/install-hadoop", Require)

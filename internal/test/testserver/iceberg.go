@@ -13,7 +13,7 @@ import (
 // Dir/warehouse, and outlive a kill. Options.Args are properties of the catalog, as "key=value".
 func Iceberg(tb testing.TB, o Options) *Server {
 	tb.Helper()
-	java := Program(tb, "java", "/usr/bin")
+	java := defaultProgram(tb, "java")
 	home := Installed("iceberg")
 	if _, err := os.Stat(home); err != nil {
 		tb.Fatalf("%s is set, but there is no Iceberg catalog: run .ci/install-iceberg", Require)
@@ -60,7 +60,7 @@ func Nessie(tb testing.TB, store *Server) *Server {
 	s := newServer(tb, Options{})
 	s.env = []string{"AWS_EC2_METADATA_DISABLED=true", "NO_GCE_CHECK=true"}
 	s.command = []string{
-		installedBy(tb, "bulk", "opensearch/lib/jvm") + "/bin/java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir=" + s.Dir,
+		defaultProgram(tb, "java"), "-Xmx512m", "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir=" + s.Dir,
 		"-Dquarkus.http.host=127.0.0.1", "-Dquarkus.http.port=" + s.port(), "-Dquarkus.management.host=127.0.0.1", "-Dquarkus.management.port=0",
 		"-Dquarkus.otel.sdk.disabled=true", "-Dquarkus.google.cloud.project-id=none",
 		"-Dnessie.catalog.default-warehouse=w", "-Dnessie.catalog.warehouses.w.location=s3://warehouse/w",

@@ -92,11 +92,27 @@ func Program(tb testing.TB, name string, patterns ...string) string {
 			return found[len(found)-1]
 		}
 	}
+	return defaultProgram(tb, name)
+}
+
+// defaultProgram finds a program on the path, and ignores the copies that come with some servers.
+func defaultProgram(tb testing.TB, name string) string {
+	tb.Helper()
+	Needed(tb, name)
 	path, err := exec.LookPath(name)
 	if err != nil {
 		tb.Fatalf("%s is set, but there is no %s: run .ci/servers", Require, name)
 	}
 	return path
+}
+
+// Python returns the interpreter that .python-version selects. Outside the repository, the command
+// python3 may start another one, which cannot load the installed packages.
+func Python(tb testing.TB) string {
+	tb.Helper()
+	path, err := exec.CommandContext(tb.Context(), defaultProgram(tb, "python3"), "-c", "import sys; print(sys.executable, end='')").Output()
+	check(tb, err)
+	return string(path)
 }
 
 // newServer makes the directory of a server and chooses its address.

@@ -18,7 +18,7 @@ const RegistryPath = "/apis/ccompat/v7"
 // after each start.
 func Registry(tb testing.TB) *Server {
 	tb.Helper()
-	java := Program(tb, "java", "/usr/bin")
+	java := defaultProgram(tb, "java")
 	jars, _ := filepath.Glob(Installed("apicurio", "*-runner.jar"))
 	if len(jars) == 0 {
 		tb.Fatalf("%s is set, but there is no Apicurio: run .ci/install-registry", Require)

@@ -61,7 +61,7 @@ func TestRehearsalInIceberg(t *testing.T) {
   ["behind", [{"id": 1, "name": "Ann", "sizes": {"y": 2, "x": 1}}], {}], ["behind", [{"id": 2, "name": "Bo"}, {"id": 3, "name": "Cy"}], {}],
   ["other", [{"id": 1, "name": "ANN", "sizes": {"y": 2, "x": 1}}, {"id": 3, "name": "CY"}], {"kafka.connect.valid-through-ts": %q}]
 ]`, time.Now().UTC().Format(time.RFC3339))
-	writer := exec.CommandContext(t.Context(), testserver.Program(t, "python3", "/usr/bin"), "-c", icebergWriter, catalog, commits)
+	writer := exec.CommandContext(t.Context(), testserver.Python(t), "-c", icebergWriter, catalog, commits)
 	writer.Env = append(os.Environ(), "PYTHONPATH="+testserver.Installed("readers"))
 	if out, err := writer.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

@@ -14,7 +14,7 @@
 // checks the acknowledgements that the producers received. A three-node cluster runs as three
 // processes on one machine, and a scenario can give each node its own network and disk.
 //
-// The tests require Java 17 and Maven. Tests that inject disk or network faults also require root,
+// The tests require Java 25 and Maven. Tests that inject disk or network faults also require root,
 // loop mounts, /dev/fuse and /dev/net/tun. These environment variables select the tests:
 //
 //	FOREBAY_E2E=1       runs the tests

@@ -81,8 +81,8 @@ func TestLakeFiltersOfReadersLoseNoRow(t *testing.T) {
 func runReaders(t *testing.T, args ...string) string {
 	t.Helper()
 	var stderr strings.Builder
-	cmd := exec.CommandContext(t.Context(), "python3", args...)
-	cmd.Env = append(os.Environ(), "PYTHONPATH="+testserver.Installed("readers"), "SPARK_LOCAL_IP=127.0.0.1",
+	cmd := exec.CommandContext(t.Context(), testserver.Python(t), args...)
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+testserver.Installed("readers"), "SPARK_LOCAL_IP=127.0.0.1", "PYSPARK_PYTHON="+cmd.Path,
 		"JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1")
 	cmd.Dir, cmd.Stderr = t.TempDir(), &stderr
 	out, err := cmd.Output()

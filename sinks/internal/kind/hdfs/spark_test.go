@@ -36,10 +36,10 @@ func sparkReadsThePage(t *testing.T, h *testserver.HDFS) {
 	halfWritten(t, folderOf(t, s), fmt.Sprintf("dt=2023-11-14/batch-0-%020d.1.parquet", 2))
 
 	readers := testserver.Installed("readers")
-	spark := exec.CommandContext(t.Context(), "python3", "-c", sparkScript, "hdfs://"+h.RPC+s.Dir)
+	spark := exec.CommandContext(t.Context(), testserver.Python(t), "-c", sparkScript, "hdfs://"+h.RPC+s.Dir)
 	spark.Dir = t.TempDir()
 	spark.Env = append(os.Environ(), "PYTHONPATH="+readers, "SPARK_HOME="+filepath.Join(readers, "pyspark"),
-		"SPARK_LOCAL_IP=127.0.0.1", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1")
+		"SPARK_LOCAL_IP=127.0.0.1", "PYSPARK_PYTHON="+spark.Path, "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1")
 	if out, err := spark.CombinedOutput(); err != nil || !strings.Contains(string(out), "2023-11-14 100 100\n") {
 		t.Errorf("Spark, from .ci/install-readers: %v\n%s", err, out)
 	}
