@@ -57,6 +57,9 @@ linters:
       - path: _test\.go
         linters: [revive]
         text: "should have (a package )?comment"
+      # S2 is a stored format of the log, which the nodes of earlier releases must be able to read.
+      - linters: [staticcheck]
+        text: 'SA1019: .*compress/s2\.Encode '
 issues:
   # A new kind of column causes the same message at every place that must handle it. Show them all.
   max-issues-per-linter: 0
