@@ -15,6 +15,9 @@ import (
 var (
 	errNoWebHDFS = errors.New("the server is not a WebHDFS endpoint: nameNodes must list the HTTP address of a NameNode (usually port 9870), HttpFS or Knox")
 	errBrokeOff  = errors.New("the transfer was interrupted")
+
+	errAltersPaths = errors.New(`cannot deliver a file whose path contains &, <, >, " or ', because this release of HttpFS alters those characters: ` +
+		"list the NameNodes in nameNodes, or use another release of HttpFS")
 )
 
 // remoteError is an exception of Hadoop. Its message may name a file.

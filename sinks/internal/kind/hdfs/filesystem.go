@@ -115,6 +115,9 @@ func (fs *fileSystem) makeDirsBelow(ctx context.Context, top, dir string) error 
 // the file is gone. HDFS answers just "false" to both, and to a missing directory.
 func (fs *fileSystem) rename(ctx context.Context, from, top, name string) error {
 	to := path.Join(top, name)
+	if err := fs.checkDestination(ctx, to); err != nil {
+		return err
+	}
 	for range 3 { // a consumer may remove empty directories
 		done, err := fs.change(ctx, newOperation(http.MethodPut, "RENAME", from).with("destination", to))
 		if done || (err != nil && !errors.Is(err, store.ErrNotFound)) {
@@ -131,6 +134,22 @@ func (fs *fileSystem) rename(ctx context.Context, from, top, name string) error 
 		}
 	}
 	return fmt.Errorf("HDFS rejected the rename of %s; see the NameNode's log for the reason", from)
+}
+
+// checkDestination fails if the server would rename a file to another name. The HttpFS of Hadoop 3.5.0
+// escapes its parameters for HTML, which shows when it quotes an invalid one.
+func (fs *fileSystem) checkDestination(ctx context.Context, to string) error {
+	if !strings.ContainsAny(to, `&<>"'`) {
+		return nil
+	}
+	_, err := fs.call(ctx, newOperation(http.MethodGet, "OPEN", "/").with("offset", "&"))
+	if _, isRejected := errors.AsType[*remoteError](err); !isRejected {
+		return err
+	}
+	if strings.Contains(err.Error(), "&amp;") {
+		return errAltersPaths
+	}
+	return nil
 }
 
 // create writes and closes a new file. Without sync_block, DataNodes would answer while the file

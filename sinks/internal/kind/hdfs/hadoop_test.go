@@ -164,14 +164,14 @@ func everyFileIsSynced(t *testing.T, h *testserver.HDFS) {
 	}
 }
 
-func oddNames(t *testing.T, h *testserver.HDFS) { checkNames(t, h, h.URL) }
+func oddNames(t *testing.T, h *testserver.HDFS) { checkNames(t, h, h.URL, " +&é") }
 
-func checkNames(t *testing.T, h *testserver.HDFS, address string) {
-	dir := "/data/" + rand.Text() + " +&é"
+func checkNames(t *testing.T, h *testserver.HDFS, address, signs string) {
+	dir := "/data/" + rand.Text() + signs
 	f, err := settingsAt(address).OpenLocation(t.Context(), sinks.Env{}, &url.URL{Scheme: "hdfs", Host: "ns", Path: dir}, nil)
 	must(t, err)
 	defer f.Close()
-	for _, name := range []string{"t=12%3A30/x", "p=a%2Fb%25/x", "c=Zürich東京😀/x", "a b+c&d#e?/x"} {
+	for _, name := range []string{"t=12%3A30/x", "p=a%2Fb%25/x", "c=Zürich東京😀/x", "a" + signs + "#e?/x"} {
 		must(t, f.PutIfAbsent(t.Context(), name, []byte(name)))
 		if got, err := f.Get(t.Context(), name); string(got) != name {
 			t.Errorf("%s holds %q: %v", name, got, err)
@@ -293,8 +293,16 @@ func throughHTTPFS(t *testing.T, h *testserver.HDFS) {
 	defer gateway.Kill9()
 	s := settingsAt("http://" + gateway.Addr)
 	deliveredOnce(t, opened(t, s), s, large)
-	checkNames(t, h, s.NameNodes[0])
+	checkNames(t, h, s.NameNodes[0], " +é")
 	storekindtest.FindsDeliveries(t, folderOf(t, settingsAt(s.NameNodes...)))
+
+	// This release of HttpFS would move the file into the folder that already exists.
+	s = settingsAt(s.NameNodes...)
+	must(t, folderOf(t, &Settings{Access: settingsAt(h.URL).Access, Dir: s.Dir, PartBytes: s.PartBytes}).PutIfAbsent(t.Context(), "c=A&amp;B/x", nil))
+	says(t, folderOf(t, s).PutIfAbsent(t.Context(), "c=A&B/y", nil), "list the NameNodes")
+	if got := h.Files(s.Dir + "/c=A&amp;B"); len(got) != 1 {
+		t.Errorf("a file has reached the wrong folder: %q", got)
+	}
 }
 
 // killedServers: both die between the manifest and the rename.
