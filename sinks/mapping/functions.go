@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/expr-lang/expr"
+	"github.com/expr-lang/expr/builtin"
 	"github.com/expr-lang/expr/conf"
 	"github.com/expr-lang/expr/vm/runtime"
 
@@ -61,6 +62,7 @@ func (r *evaluation) functions() []function {
 		fn("refuse", r.refuse, new(func(string) any)),
 		fn(guard.StepName, func(...any) (any, error) { return true, r.step() }, new(func() bool)),
 		fn(guard.FloatsName, func(a ...any) (any, error) { return r.floats(a[0], 0) }, new(func(any) any)),
+		fn(guard.TypeName, func(a ...any) (any, error) { return builtin.Type(a[0]), nil }, new(func(any) string)),
 		fn(guard.ReadName, r.read, new(func(any) any)),
 		fn(guard.ReadTextName, r.read, new(func(string) string)),
 		fn(guard.ScanName, r.scan, new(func(any) any)),

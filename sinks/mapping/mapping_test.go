@@ -330,6 +330,7 @@ func TestBudgets(t *testing.T) {
 			`count(json(value), # == 1)`:                         1<<19 + 1,
 			`count(split(value, ","), # matches "^[[]?1")`:       1<<19 + 1,
 			`len(filter(split(value, ","), trim(#) == "1"))`:     1<<19 - 1,
+			`count(split(value, ","), type(#) == "string")`:      1<<19 + 1,
 			`sum(split(value, ","), len(#))`:                     1<<19 + 3,
 			`count(split(value, ","), hasPrefix(upper(#), "1"))`: 1 << 19,
 		} {

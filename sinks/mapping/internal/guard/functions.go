@@ -12,6 +12,7 @@ const (
 	ScanTextName = "_scanText"
 	NegateName   = "_negate"
 	SumName      = "_sum"
+	TypeName     = "_type"
 	SameName     = "_same"
 	FloatsName   = "_floats"
 	RangeName    = "_range"

@@ -125,6 +125,8 @@ func (g *Guard) visitBuiltin(node *ast.Node, n *ast.BuiltinNode) {
 		replace(node, SumName, n.Arguments[0])
 	case n.Name == "sum" && len(n.Arguments) == 2:
 		replaceSumLoop(node, n)
+	case n.Name == "type" && len(n.Arguments) == 1: // expr would count the result's bytes as elements
+		replace(node, TypeName, n.Arguments[0])
 	case slices.Contains(g.scope.NumberFunctions, n.Name):
 		ast.Patch(node, call(n.Name, n.Arguments...)) // the source has the form ::max(…)
 	case !Allowed(n.Name):
