@@ -120,12 +120,9 @@ def check(directory, lines):
     for name in "none", "deflate", "snappy", "zstd", "hidden", "flat", "columns":
         names = {"duckdb": duckdb, "spark": spark, "folder": f"{directory}/{name}"}
         expect(name + " in Spark", sorted((row.id, row.price, row.day) for row in eval(with_spark, names).collect()), want)
-        # DuckDB lacks zstd and returns the bytes of a decimal, also for the files that fastavro writes.
-        if name == "zstd":
+        if name == "zstd":  # DuckDB cannot read it, even if fastavro has written the file
             continue
-        rows = eval(with_duckdb, names).select("id", "price", "day").fetchall()
-        unscaled = [(id, int.from_bytes(price, "big", signed=True), day) for id, price, day in rows]
-        expect(name + " in DuckDB", sorted(unscaled), [(id, price * 1000, day) for id, price, day in want])
+        expect(name + " in DuckDB", sorted(eval(with_duckdb, names).select("id", "price", "day").fetchall()), want)
         files = glob.glob(f"{directory}/{name}/**/*.avro", recursive=True)
         assert sum(len(duckdb.execute("FROM read_avro(?)", [file]).fetchall()) for file in files) == COUNT, name
     newest = spark.read.format("avro").option("avroSchema", json.dumps(SCHEMAS[-1])).load(directory + "/none")
