@@ -120,7 +120,8 @@ func (e *erasing) shell(script string) string {
 	e.t.Helper()
 	cmd := exec.CommandContext(e.t.Context(), "bash", "-e", "-o", "pipefail", "-c", script)
 	cmd.Dir = e.g.dir
-	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(program(e.t))+":"+os.Getenv("PATH"), "FOREBAY_ADDR="+e.g.http,
+	path := []string{filepath.Dir(program(e.t)), filepath.Dir(testserver.Python(e.t)), os.Getenv("PATH")}
+	cmd.Env = append(os.Environ(), "PATH="+strings.Join(path, ":"), "FOREBAY_ADDR="+e.g.http,
 		"PYTHONPATH="+testserver.Installed("python"), "AWS_EC2_METADATA_DISABLED=true",
 		"AWS_ACCESS_KEY_ID="+testserver.AccessKey, "AWS_SECRET_ACCESS_KEY="+testserver.SecretKey)
 	var said bytes.Buffer
@@ -371,7 +372,7 @@ func TestErasingInKafka(t *testing.T) {
 	var tools string
 	for name, class := range map[string]string{
 		"console-producer": "org.apache.kafka.tools.ConsoleProducer",
-		"configs":          "kafka.admin.ConfigCommand", "delete-records": "org.apache.kafka.tools.DeleteRecordsCommand",
+		"configs":          "org.apache.kafka.tools.ConfigCommand", "delete-records": "org.apache.kafka.tools.DeleteRecordsCommand",
 	} {
 		tools += fmt.Sprintf("kafka-%s.sh() { java '%s' \"$@\"; }\n", name, strings.Join(b.cluster.ToolOptions(class), "' '"))
 	}

@@ -45,7 +45,7 @@ func newLogins(t *testing.T) *logins {
 			// With its default validator, this broker takes a token for any audience.
 			"sasl.oauthbearer.jwt.validator.class=" + oauth + "BrokerJwtValidator",
 			"sasl.oauthbearer.jwks.endpoint.url=" + keys,
-			"sasl.oauthbearer.expected.audience=kafka",
+			"sasl.oauthbearer.expected.audience=kafka", "sasl.oauthbearer.allow.unverified.issuer=true",
 			"sasl.oauthbearer.clock.skew.seconds=0",
 			"listener.name.kerberos.sasl.enabled.mechanisms=GSSAPI",
 			"sasl.kerberos.service.name=kafka",
