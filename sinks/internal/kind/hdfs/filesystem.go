@@ -143,10 +143,11 @@ func (fs *fileSystem) checkDestination(ctx context.Context, to string) error {
 		return nil
 	}
 	_, err := fs.call(ctx, newOperation(http.MethodGet, "OPEN", "/").with("offset", "&"))
-	if _, isRejected := errors.AsType[*remoteError](err); !isRejected {
+	rejection, isRejected := errors.AsType[*remoteError](err)
+	if !isRejected {
 		return err
 	}
-	if strings.Contains(err.Error(), "&amp;") {
+	if strings.Contains(rejection.Message, "&amp;") {
 		return errAltersPaths
 	}
 	return nil
