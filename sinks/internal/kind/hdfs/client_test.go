@@ -114,6 +114,45 @@ func TestAnotherServerIsNoEmptyDirectory(t *testing.T) {
 	}
 }
 
+// TestARenameNeedsAServerThatKeepsTheName uses the rejections of Hadoop 3.5.0's NameNode and HttpFS.
+func TestARenameNeedsAServerThatKeepsTheName(t *testing.T) {
+	for _, tc := range []struct{ name, exception, message, wantError string }{
+		{"NameNode", "IllegalArgumentException", `Failed to parse "forebay&probe" as a radix-10 long integer.`, ""},
+		{"HttpFS", "IllegalArgumentException", "Parameter [offset], invalid value [forebay&amp;probe]", "list the NameNodes"},
+		{"another failure", "IOException", "Too many open files", "Too many open files"},
+		{"a missing file", "FileNotFoundException", "Path is not a file: /", "Path is not a file"},
+		{"no rejection", "", "", "not a WebHDFS endpoint"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			var renamed atomic.Bool
+			f := folderOf(t, settingsAt(serve(t, func(w http.ResponseWriter, r *http.Request) {
+				isRename := r.URL.Query().Get("op") == "RENAME"
+				if isRename {
+					renamed.Store(true)
+				}
+				if isRename || tc.exception == "" {
+					_, _ = io.WriteString(w, `{"boolean":true}`)
+					return
+				}
+				body := fmt.Sprintf(`{"RemoteException":{"exception":%q,"message":%q}}`, tc.exception, tc.message)
+				http.Error(w, body, http.StatusBadRequest)
+			})))
+			err := f.fs.rename(t.Context(), "/from", "/data", "c=A&B/x")
+			if renamed.Load() != (tc.wantError == "") {
+				t.Fatalf("renamed: %t, error: %v", renamed.Load(), err)
+			}
+			if tc.wantError == "" {
+				must(t, err)
+				return
+			}
+			says(t, err, tc.wantError)
+			if errors.Is(err, store.ErrNotFound) {
+				t.Errorf("the file counts as lost: %v", err)
+			}
+		})
+	}
+}
+
 func TestAGatewayWithPasswords(t *testing.T) {
 	plain := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("a request went without TLS") })
 	knox := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

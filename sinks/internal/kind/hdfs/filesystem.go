@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"html"
 	"io"
 	"log/slog"
 	"net/http"
@@ -136,21 +137,24 @@ func (fs *fileSystem) rename(ctx context.Context, from, top, name string) error 
 	return fmt.Errorf("HDFS rejected the rename of %s; see the NameNode's log for the reason", from)
 }
 
-// checkDestination fails if the server would rename a file to another name. The HttpFS of Hadoop 3.5.0
-// escapes its parameters for HTML, which shows when it quotes an invalid one.
+// checkDestination fails unless the server will use the new name of a file unchanged. The HttpFS of
+// Hadoop 3.5.0 escapes its parameters for HTML, which shows when it quotes an invalid one.
 func (fs *fileSystem) checkDestination(ctx context.Context, to string) error {
 	if !strings.ContainsAny(to, `&<>"'`) {
 		return nil
 	}
-	_, err := fs.call(ctx, newOperation(http.MethodGet, "OPEN", "/").with("offset", "&"))
-	rejection, isRejected := errors.AsType[*remoteError](err)
-	if !isRejected {
-		return err
-	}
-	if strings.Contains(rejection.Message, "&amp;") {
+	const probe = "forebay&probe"
+	_, err := fs.call(ctx, newOperation(http.MethodGet, "OPEN", "/").with("offset", probe))
+	switch rejection, isRejected := errors.AsType[*remoteError](err); {
+	case !isRejected:
+		return cmp.Or(err, errNoWebHDFS)
+	case strings.Contains(rejection.Message, probe):
+		return nil
+	case strings.Contains(rejection.Message, html.EscapeString(probe)):
 		return errAltersPaths
+	default: // not wrapped, because a FileNotFoundException would mean that the file to rename is lost
+		return fmt.Errorf("checking whether the server alters special characters in a path: %s", rejection.Error())
 	}
-	return nil
 }
 
 // create writes and closes a new file. Without sync_block, DataNodes would answer while the file
