@@ -139,6 +139,7 @@ func (c *compiler) compile(source string, perItem bool, opts ...expr.Option) (*v
 	variables := c.variablesInScope(declared, perItem)
 	g := guard.New(guard.Scope{
 		Variables:       variables,
+		Declared:        declared,
 		Functions:       functionNames(functions),
 		NumberFunctions: functionNames(numberLibrary{run}.functions()),
 		Schemas:         run.schemas,
@@ -147,6 +148,11 @@ func (c *compiler) compile(source string, perItem bool, opts ...expr.Option) (*v
 	opts = append(opts, expr.Env(variables), expr.MaxNodes(syntax.MaxNodes))
 	for _, f := range functions {
 		opts = append(opts, f.option())
+	}
+	for name := range declared {
+		if !guard.Allowed(name) { // a builtin that expr adds must not break a mapping that has this variable
+			opts = append(opts, expr.DisableBuiltin(name))
+		}
 	}
 	guarded := append(slices.Clone(opts), expr.Patch(g))
 	if perItem { // the expression is the body of a loop

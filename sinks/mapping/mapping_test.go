@@ -111,6 +111,14 @@ func TestExpressions(t *testing.T) {
 		{`max(3, 9, 4) - min(3, 9)`, sample(), int64(6)},
 		{`int(json("7")) * json("6")`, sample(), int64(42)},
 		{`json("2.5") * 2 - json("1")`, sample(), 4.0},
+		// Releases up to 0.6 accepted these names, and returned this list.
+		{`let merge = 1; let log2 = 2; let _type = type(topic); string(merge + log2) + _type`, sample(), "3string"},
+		{`toJSON(concat([], [])?.[:2])`, sample(), "[]"},
+		// Those releases returned wrong results for these expressions.
+		{`2 == findLast([1, 2, 3], # < 3)`, sample(), true},
+		{`toJSON([5, last(filter([1, 2, 3], # < 3))])`, sample(), "[5,2]"},
+		{`toJSON(map([10, 20], reduce([1, 2], #acc + #, #)))`, sample(), "[13,23]"},
+		{`let l = [1, 2]; any(filter(l, # > 0), # > 5) or any(map(filter(l, # > 0), # * 10), # > 5)`, sample(), true},
 	} {
 		t.Run(tc.source, func(t *testing.T) {
 			got, err := eval(t, tc.source, tc.rec)
@@ -138,6 +146,7 @@ func TestRuntimeErrorsRefuseTheRecord(t *testing.T) {
 		{`split(value, "|")[9]`, sample(), `index out of range: 9 (array length is 4)`},
 		{`split(value, "|")[0]`, tomb, `split(…) expects text, but received nil`},
 		{`trim(value)`, tomb, `expected string, but received nil`},
+		{`value?.[1:3]`, tomb, `only text and lists can be sliced; if the value can be nil, write`},
 		{`value + 1`, sample(), `cannot compute text + an int`},
 		{`json(value)`, bad, `json(…): not valid UTF-8`},
 		{`json("{\"a\":1,}").a`, sample(), `json(…): expected an object key at byte 7`},
@@ -195,6 +204,8 @@ func TestCompileErrors(t *testing.T) {
 		{"env", col(`$env`), `$env is not available in mappings`},
 		{"function as value", col(`string(header)`), `header is a function, so it must be called`},
 		{"builtin as value", col(`string(len)`), `len is a function, so it must be called`},
+		{"builtin as variable", col(`let len = 1; len`), `cannot redeclare builtin len`},
+		{"rejected builtin beside its variable", col(`(let now = 1; now) + now()`), `unknown name now`},
 		{"method", col(`headers.String()`), `only functions can be called`},
 		{"value called", col(`value(1)`), `value is not a function`},
 		{"mistake among a function's arguments", col(`upper(trim(5))`), `line 1, character 7`},

@@ -12,7 +12,6 @@ const (
 	ScanTextName = "_scanText"
 	NegateName   = "_negate"
 	SumName      = "_sum"
-	TypeName     = "_type"
 	SameName     = "_same"
 	FloatsName   = "_floats"
 	RangeName    = "_range"
@@ -23,8 +22,14 @@ const (
 // "find", so that the positions in error messages remain correct.
 const FindName = "_fnd"
 
-// PartName is the function that marks its argument as the record's key or value.
-const PartName = "record part" // no variable can have this name
+// A released mapping may declare a variable with any name that was free in its release. Newer
+// functions therefore have a space in their names, which no variable can have.
+const (
+	// PartName is the function that marks its argument as the record's key or value.
+	PartName = "record part"
+	// TypeName is the function that replaces the builtin type.
+	TypeName = "type of"
+)
 
 // IntName returns the name of the function that applies an arithmetic operator to two integers.
 func IntName(op string) string { return "_int" + op }

@@ -27,6 +27,8 @@ import (
 // Scope describes what an expression may use.
 type Scope struct {
 	Variables types.Map
+	// Declared contains the names that the expression declares with let.
+	Declared map[string]bool
 	// Functions names the mapping's own functions. NumberFunctions names those among them that
 	// compute with numbers, some of which replace a builtin of expr.
 	Functions       []string
@@ -81,6 +83,12 @@ func (g *Guard) Visit(node *ast.Node) {
 		g.visitIdentifier(n)
 	case *ast.MemberNode:
 		g.visitMember(n)
+	case *ast.SliceNode:
+		n.Optional = false // expr would also return nil for some empty lists
+	case *ast.ChainNode:
+		if slice, ok := n.Node.(*ast.SliceNode); ok {
+			*node = slice
+		}
 	case *ast.StringNode:
 		g.findings.Literals[n.Value] = true
 	case *ast.IntegerNode:
@@ -163,9 +171,9 @@ func (g *Guard) visitIdentifier(n *ast.IdentifierNode) {
 	if isForeignNil(n.Value) {
 		g.ForeignNil = n.Value
 	}
-	_, isFunction := builtin.Index[n.Value]
-	isFunction = isFunction || slices.Contains(g.scope.Functions, n.Value)
-	if isFunction {
+	_, isBuiltin := builtin.Index[n.Value]
+	isBuiltin = isBuiltin && !g.scope.Declared[n.Value]
+	if isBuiltin || slices.Contains(g.scope.Functions, n.Value) {
 		g.uncalled = append(g.uncalled, n)
 	}
 }

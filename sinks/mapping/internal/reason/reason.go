@@ -97,8 +97,8 @@ func reword(msg string, literals map[string]bool) string {
 	if typesOnly.MatchString(msg) {
 		return msg
 	}
-	if rest, ok := strings.CutPrefix(msg, "cannot slice "); ok {
-		return "only text and lists can be sliced, not " + Quote(rest)
+	if strings.HasPrefix(msg, "cannot slice ") { // expr quotes the first index, not the value
+		return "only text and lists can be sliced; if the value can be nil, write x == nil ? nil : x[1:3]"
 	}
 	quoted := strconv.Quote(msg[:min(len(msg), 120)])
 	return "an operation received an invalid value: " + record.Private(quoted[1:len(quoted)-1])
