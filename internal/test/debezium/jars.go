@@ -10,6 +10,10 @@ import (
 	"forebay/internal/test/realkafka"
 )
 
+// connectVersion is the newest release of Kafka Connect that runs [IcebergSink]. Kafka 4.4 has moved
+// the class AppInfoParser, which that connector uses.
+const connectVersion = "4.3.2"
+
 // Plugin is a connector's artifacts in Maven Central, with spaces between them.
 type Plugin string
 
@@ -21,7 +25,7 @@ const (
 	IcebergSink    Plugin = "org.apache.iceberg:iceberg-kafka-connect:1.12.0 " +
 		"org.apache.iceberg:iceberg-parquet:1.12.0 org.apache.iceberg:iceberg-orc:1.12.0 " +
 		"org.apache.hadoop:hadoop-client-api:3.5.0 org.apache.hadoop:hadoop-client-runtime:3.5.0"
-	FileSink Plugin = "org.apache.kafka:connect-file:4.4.0"
+	FileSink Plugin = "org.apache.kafka:connect-file:" + connectVersion
 	// AvroConverter is Apicurio's, because Confluent's is not in Maven Central.
 	AvroConverter Plugin = "io.apicurio:apicurio-registry-utils-converter:2.6.13.Final"
 )
@@ -42,7 +46,7 @@ const onlyCentral = `<settings><mirrors><mirror>
 
 func workerJars(tb testing.TB) string {
 	tb.Helper()
-	return fetch(tb, "", "org.apache.kafka:connect-runtime:4.4.0",
+	return fetch(tb, "", "org.apache.kafka:connect-runtime:"+connectVersion,
 		"org.apache.logging.log4j:log4j-slf4j-impl:2.26.1", "org.apache.logging.log4j:log4j-core:2.26.1")
 }
 
