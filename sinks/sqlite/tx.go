@@ -131,18 +131,15 @@ func (ses *session) Flush(ctx context.Context) error {
 
 func (*session) CreateSQL(t *sqlsink.Table) string { return dialect{}.CreateSQL(t) }
 
-func (*session) AddSQL(t *sqlsink.Table, c *sqlsink.Column) string {
-	added := columnOf(c)
-	added.notNull = false // the stored rows have no value
-	return "ALTER TABLE " + quote(t.Name) + " ADD COLUMN " + tableOf(t).definition(added)
-}
-
 func (ses *session) Define(_ context.Context, statement string) error {
+	if strings.HasPrefix(statement, "ALTER") {
+		return ses.alter(statement)
+	}
 	err := ses.exec(statement)
 	switch {
 	case code(err) != lib.SQLITE_ERROR:
 		return err
-	case strings.Contains(err.Error(), "there is already an index named"), strings.HasPrefix(statement, "ALTER"):
+	case strings.Contains(err.Error(), "there is already an index named"):
 		return sqlsink.Misfit.Mark(bare(err))
 	}
 	return sinks.Permanent(bare(err))

@@ -1,0 +1,64 @@
+package sqlite
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	lib "modernc.org/sqlite/lib"
+
+	"forebay/sinks/sqlsink"
+)
+
+func (*session) AddSQL(t *sqlsink.Table, c *sqlsink.Column) string {
+	added := columnOf(c)
+	added.notNull = false // the stored rows have no value
+	return "ALTER TABLE " + quote(t.Name) + " ADD COLUMN " + tableOf(t).definition(added)
+}
+
+// addsRowIDName matches a statement of AddSQL whose column has one of the names of the row ID. Its
+// groups are the text before the column's definition, and the quoted name.
+var addsRowIDName = regexp.MustCompile(`^(ALTER TABLE "(?:[^"]|"")*" ADD COLUMN )((?i)"(?:rowid|oid|_rowid_)")(?: |$)`)
+
+// alter runs an ALTER TABLE statement in the open transaction. SQLite does not add a column with a
+// name of the row ID, so alter adds it under another name, and then corrects the stored definition.
+func (ses *session) alter(statement string) error {
+	match := addsRowIDName.FindStringSubmatch(statement)
+	if match == nil {
+		return asMisfit(ses.exec(statement))
+	}
+	start, name, placeholder := match[1], match[2], quote("forebay_"+rand.Text())
+	definition := strings.ReplaceAll(statement[len(start):], name, placeholder)
+	if err := ses.exec(start + definition); err != nil {
+		return asMisfit(err)
+	}
+	// From here on, an error is no misfit, because the transaction must be rolled back.
+	if err := ses.replaceInDefinition(placeholder, name); err != nil {
+		return fmt.Errorf("naming the new column %s: %w", name, err)
+	}
+	return nil
+}
+
+// replaceInDefinition edits the statement that SQLite has stored for a table, and checks that SQLite
+// can still parse it. The transaction must already have changed the schema, because only that makes
+// other connections read the definitions again.
+func (ses *session) replaceInDefinition(old, replacement string) error {
+	if err := ses.exec(`PRAGMA writable_schema = ON`); err != nil {
+		return err
+	}
+	err := ses.exec(`UPDATE sqlite_schema SET sql = replace(sql, ?1, ?2) WHERE type = 'table' AND instr(sql, ?1)`, old, replacement)
+	if err := errors.Join(err, ses.exec(`PRAGMA writable_schema = RESET`)); err != nil {
+		return err
+	}
+	return ses.exec(`SELECT 1 FROM sqlite_schema LIMIT 0`)
+}
+
+// asMisfit marks an error with which SQLite has rejected a statement.
+func asMisfit(err error) error {
+	if code(err) == lib.SQLITE_ERROR {
+		return sqlsink.Misfit.Mark(bare(err))
+	}
+	return err
+}
