@@ -429,7 +429,7 @@ $(LINT):
 	$(LESS_GC) GOBIN=$(TOOLS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 
 $(NFPM):
-	GOBIN=$(TOOLS) $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+	GOBIN=$(TOOLS) $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1
 
 clean:
 	rm -rf forebay dist $(TOOLS)
