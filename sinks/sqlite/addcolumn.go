@@ -7,8 +7,6 @@ import (
 	"regexp"
 	"strings"
 
-	lib "modernc.org/sqlite/lib"
-
 	"forebay/sinks/sqlsink"
 )
 
@@ -53,12 +51,4 @@ func (ses *session) replaceInDefinition(old, replacement string) error {
 		return err
 	}
 	return ses.exec(`SELECT 1 FROM sqlite_schema LIMIT 0`)
-}
-
-// asMisfit marks an error with which SQLite has rejected a statement.
-func asMisfit(err error) error {
-	if code(err) == lib.SQLITE_ERROR {
-		return sqlsink.Misfit.Mark(bare(err))
-	}
-	return err
 }

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"unicode"
 
-	lib "modernc.org/sqlite/lib"
-
 	"forebay/sinks/sqlsink"
 )
 
@@ -24,10 +22,10 @@ type detail struct {
 
 func (ses *session) Describe(_ context.Context, name string) (*sqlsink.Stored, error) {
 	stored, err := ses.stored(name)
-	if code(err) == lib.SQLITE_ERROR { // such as a view whose table is gone
-		return nil, sqlsink.Misfit.Mark(bare(err))
+	if err != nil {
+		return nil, asMisfit(err) // such as a view whose table is gone
 	}
-	return stored, err
+	return stored, nil
 }
 
 func (ses *session) stored(name string) (*sqlsink.Stored, error) {

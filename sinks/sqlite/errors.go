@@ -9,6 +9,7 @@ import (
 	lib "modernc.org/sqlite/lib"
 
 	"forebay/sinks"
+	"forebay/sinks/sqlsink"
 )
 
 // errMoved means that the file at the path is not the one that was opened.
@@ -36,6 +37,14 @@ func isRowError(err error) bool {
 
 func busy(err error) bool {
 	return code(err) == lib.SQLITE_BUSY || code(err) == lib.SQLITE_LOCKED
+}
+
+// asMisfit marks an error with which SQLite has rejected a statement.
+func asMisfit(err error) error {
+	if code(err) == lib.SQLITE_ERROR {
+		return sqlsink.Misfit.Mark(bare(err))
+	}
+	return err
 }
 
 // bare strips the driver's prefix and code from SQLite's message.
