@@ -3,6 +3,8 @@ package sqlite
 import (
 	"database/sql"
 	"fmt"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"forebay/sinks/mapping"
@@ -63,4 +65,23 @@ func TestAnInvalidDefinitionIsNoticedBeforeTheCommit(t *testing.T) {
 	}
 	sqltest.Must(t, ses.exec("ROLLBACK"))
 	expect(t, path, `SELECT sql FROM sqlite_schema`, `CREATE TABLE orders (oid TEXT)`)
+}
+
+func TestUsersOfTheRowIDAreReportedAndIndexesRebuilt(t *testing.T) {
+	path := dbPath(t)
+	run(t, path, `CREATE TABLE orders (n INTEGER)`, `INSERT INTO orders VALUES (1), (2)`,
+		`CREATE INDEX later ON orders (n) WHERE oid > 1`, `CREATE VIEW numbered AS SELECT n FROM Orders ORDER BY OID`,
+		`CREATE VIEW unrelated AS SELECT n AS void FROM orders`)
+	var log strings.Builder
+	ses, err := dial(&Config{Path: path, Logger: slog.New(slog.NewTextHandler(&log, nil))}, false)
+	sqltest.Must(t, err)
+	defer ses.close()
+	sqltest.Must(t, ses.exec("BEGIN IMMEDIATE"))
+	sqltest.Must(t, ses.Define(t.Context(), `ALTER TABLE "orders" ADD COLUMN "oid" INTEGER`))
+	sqltest.Must(t, ses.exec("COMMIT"))
+	expect(t, path, `SELECT count(*) FROM orders INDEXED BY later WHERE oid > 1`, "0")
+	expect(t, path, `PRAGMA integrity_check`, "ok")
+	if got := log.String(); !strings.Contains(got, "index later") || !strings.Contains(got, "view numbered") || strings.Contains(got, "unrelated") {
+		t.Errorf("the warnings must name only the index and the first view:\n%s", got)
+	}
 }
