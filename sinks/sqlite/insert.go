@@ -50,10 +50,7 @@ func (ses *session) Prepare(_ context.Context, from *sqlsink.Table) error {
 		}
 		return err
 	})
-	if code(err) == lib.SQLITE_ERROR {
-		return sqlsink.Misfit.Mark(bare(err))
-	}
-	return err
+	return asMisfit(err)
 }
 
 // unprepare closes the statements of the open transaction.
