@@ -18,6 +18,8 @@ type RewindOrder struct {
 	To string `json:"to,omitempty"`
 	// From requests a backfill from Kafka. It is "oldest", a time, or a duration before now.
 	From string `json:"from,omitempty"`
+	// Topics limits the redelivery to some of the sink's topics. Each is "topic" or "receiver:topic".
+	Topics []string `json:"topics,omitempty"`
 	// Undo cancels a rewind, provided that the sink has not been resumed yet.
 	Undo   bool `json:"undo,omitempty"`
 	DryRun bool `json:"dryRun,omitempty"`
@@ -38,6 +40,7 @@ func (o RewindOrder) Command(sink string) string {
 	if o.From != "" {
 		text = "forebay sinks backfill " + sink + " --from " + hint.Word(o.From)
 	}
+	text += TopicFlags(o.Topics)
 	if o.WithRefused {
 		text += " --with-refused"
 	}
@@ -48,6 +51,14 @@ func (o RewindOrder) Command(sink string) string {
 		text += " --accept-missing"
 	} else if len(o.Accept) > 0 {
 		text += " --accept=" + o.Accept.With().String()
+	}
+	return text
+}
+
+// TopicFlags returns the flags that select some topics, each after a space.
+func TopicFlags(topics []string) (text string) {
+	for _, topic := range topics {
+		text += " --topic " + hint.Word(topic)
 	}
 	return text
 }
@@ -82,6 +93,8 @@ type SinkRewound struct {
 	// From is "oldest" or a time if the records are backfilled from Kafka. In that case, Records
 	// counts offsets.
 	From string `json:"from,omitempty"`
+	// Topics is omitted unless some of the sink's topics are left out.
+	Topics []string `json:"topics,omitempty"`
 	// Expires is the time at which Kafka may delete the first of those records because of its age.
 	// It is omitted if it is unknown.
 	Expires *time.Time `json:"expires,omitempty"`

@@ -6,8 +6,9 @@ package provenance
 import "context"
 
 type (
-	lettersKey struct{}
-	topicsKey  struct{}
+	lettersKey     struct{}
+	topicsKey      struct{}
+	redeliveredKey struct{}
 )
 
 // WithLetters returns a context in which [IsLetter] reads *isLetter. The caller updates that
@@ -45,4 +46,16 @@ func WithTopics(ctx context.Context, find FindTopics) context.Context {
 func TopicFinder(ctx context.Context) FindTopics {
 	find, _ := ctx.Value(topicsKey{}).(FindTopics)
 	return find
+}
+
+// WithRedelivered returns a context in which [IsRedelivered] calls isRedelivered.
+func WithRedelivered(ctx context.Context, isRedelivered func(topic string) bool) context.Context {
+	return context.WithValue(ctx, redeliveredKey{}, isRedelivered)
+}
+
+// IsRedelivered reports, during the opening that resumes a rewind or a backfill, whether that includes
+// a topic. An operator can limit both to some of the sink's topics.
+func IsRedelivered(ctx context.Context, topic string) bool {
+	isRedelivered, ok := ctx.Value(redeliveredKey{}).(func(string) bool)
+	return !ok || isRedelivered(topic)
 }

@@ -158,7 +158,7 @@ var errUndelivered = errors.New("the sink has yet to receive records of the topi
 func (h *handovers) endOf(ctx context.Context, topic string, t sinkTopic, cursor uint64) (positions.Offsets, error) {
 	ofOthers := func(p positions.Partition, _ record.Position) bool { return p.Topic != topic }
 	if !t.dropped {
-		stored, err := h.positions.Before(ctx, h.sink, cursor)
+		stored, err := h.positions.Before(ctx, h.sink, cursor, h.narrowingAt(h.sink, cursor))
 		if err != nil {
 			return nil, err
 		}
@@ -271,7 +271,7 @@ func (h *handovers) holesIn(ctx context.Context, l *replicate.Lane, s *LaneState
 	if why := positions.WhyNotAdoptable(l, ends); why != "" {
 		return nil, fmt.Errorf("offsets do not show which records the other gateway has delivered, because %s", why)
 	}
-	stored, err := s.tracker(l).Before(ctx, h.sink, known.Cursor)
+	stored, err := s.tracker(l).Before(ctx, h.sink, known.Cursor, RewindOf(l, h.sink).Narrowed)
 	for p, end := range ends {
 		if first := stored.Offsets[p].Next; first > end.Next {
 			holes = append(holes, fmt.Sprintf("offsets %d to %d of %s", end.Next, first-1, p))

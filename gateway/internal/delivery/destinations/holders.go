@@ -185,7 +185,8 @@ func (cl *claimer) noteHolder(ctx context.Context, name, place string, settings 
 	if settings != nil && !cl.rewinding {
 		h.adoptRules(settings, known, RewindOf(cl.lane, name).ID)
 		h.noteHashKey(settings)
-		h.noteMapping(settings, known.Cursor, time.Now())
+		// The topics that a rewind leaves out keep the rows of the earlier mapping.
+		h.noteMapping(settings, max(known.Cursor, cl.narrowingAt(name, known.Cursor).Until), time.Now())
 	}
 	return cl.setHolders(ctx, name, h)
 }

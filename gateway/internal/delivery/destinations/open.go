@@ -70,6 +70,10 @@ func (cl *claimer) opener(name string, settings *config.Sink, first *sinkbuild.S
 // open opens the sink. It sets the cursor back if the destination lacks batches that the log still
 // has. It moves the cursor forward again if the destination turns out to have them.
 func (cl *claimer) open(ctx context.Context, name string, sink *sinkbuild.Sink, place string, next record.BatchID) error {
+	if err := cl.followNarrowing(ctx, name, sink, false); err != nil {
+		return err
+	}
+	ctx = cl.withRedelivered(ctx, name)
 	followed := false
 	for {
 		id := cl.identity(name, place, next)
@@ -82,7 +86,14 @@ func (cl *claimer) open(ctx context.Context, name string, sink *sinkbuild.Sink, 
 			return err
 		}
 		err = sink.Open(ctx, id)
-		if to, ok := cl.deliveredBefore(name, err); ok && to > next.Seq {
+		to, isBeyond := cl.deliveredBefore(name, err)
+		isBeyond = isBeyond && to > next.Seq
+		if isBeyond || errors.Is(err, sinks.ErrLacks) {
+			if err := cl.followNarrowing(ctx, name, sink, true); err != nil {
+				return err
+			}
+		}
+		if isBeyond {
 			if next.Seq, err = cl.setForward(ctx, name, place, to); err != nil {
 				return err
 			}
@@ -120,6 +131,12 @@ func (cl *claimer) open(ctx context.Context, name string, sink *sinkbuild.Sink, 
 		}
 		cl.logger.Warn("skipping batches that are missing from the destination, as accepted by an operator", "sink", name, "lane", cl.number, "reason", err)
 		id.Accepted = true
+		if err := cl.followNarrowing(ctx, name, sink, true); err != nil {
+			return err
+		}
+		if id.Positions, err = cl.positionsBefore(ctx, name, sink, next.Seq); err != nil {
+			return err
+		}
 		if err := sink.Open(ctx, id); err != nil {
 			return err
 		}

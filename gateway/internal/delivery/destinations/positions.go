@@ -71,7 +71,7 @@ func (cl *claimer) positionsBefore(ctx context.Context, name string, sink *sinkb
 	case sinks.IsProbe(ctx) && h.Unmarked == 0:
 		return "", nil
 	}
-	stored, err := cl.positions.Before(ctx, name, next)
+	stored, err := cl.positions.Before(ctx, name, next, cl.narrowingAt(name, next))
 	if err != nil {
 		return "", cl.withoutPositions(ctx, name, err)
 	}
@@ -92,7 +92,7 @@ func (cl *claimer) withPositions(name string, b *record.Batch, settle sinks.Sett
 			text, err = cl.chunkPositions(ctx, known, b.ID.Seq+1)
 			return err
 		}
-		text, err = cl.positions.After(ctx, name, b.ID.Seq, cl.deletedTopics())
+		text, err = cl.positions.After(ctx, name, b.ID.Seq, cl.narrowingAt(name, b.ID.Seq), cl.deletedTopics())
 		return cl.withoutPositions(ctx, name, err)
 	}
 }

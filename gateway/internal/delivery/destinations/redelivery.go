@@ -3,6 +3,7 @@ package destinations
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"forebay/gateway/internal/delivery/aging"
@@ -51,10 +52,13 @@ func LeftToRepeat(progress backfill.Progress) (n int64) {
 
 // Retried implements batcher.Rewind.
 func (d *redelivery) Retried(ctx context.Context, seq uint64) ([]record.RecordID, error) {
-	if r := d.rewind(); !r.WithRefused || !r.Repeats(seq) {
+	r := d.rewind()
+	if !r.WithRefused || !r.Repeats(seq) {
 		return nil, nil
 	}
-	return d.feed.Retriable(ctx, seq)
+	ids, err := d.feed.Retriable(ctx, seq)
+	omits := r.Narrowed.Omits()
+	return slices.DeleteFunc(ids, func(id record.RecordID) bool { return omits(seq, id.Topic) }), err
 }
 
 // Readmit implements batcher.Rewind.
@@ -143,8 +147,12 @@ type planFunc func(rec selection.Item, at upserts.Place, delivered bool) error
 
 func (d *redelivery) readLog(ctx context.Context, cursor uint64, add planFunc) error {
 	r := d.rewind()
+	omits := r.Narrowed.Omits()
 	for b := range BatchesBetween(d.feed.lane, cursor, r.Until) {
 		err := d.feed.Read(ctx, b.ID.Seq, r.WithRefused, func(rec selection.Item) error {
+			if omits(b.ID.Seq, rec.Topic) {
+				return nil
+			}
 			at := upserts.Place{Seq: b.ID.Seq, Index: rec.Index, Offset: rec.Offset}
 			return add(rec, at, !rec.Refused && r.Got.Has(b.ID.Seq))
 		})
@@ -178,6 +186,7 @@ func (d *redelivery) annotate(ctx context.Context, b *record.Batch) error {
 	if err != nil {
 		return sinks.Permanent(err)
 	}
+	d.omitOtherTopics(b)
 	if deleted != nil {
 		omit(b, func(_ context.Context, rec *record.Record) (bool, error) { return deleted.Has(rec), nil })
 	}

@@ -199,6 +199,9 @@ func (r *reloadable) TrialsStore() bool {
 // Advanced implements batcher.Advancer.
 func (r *reloadable) Advanced(ctx context.Context, next, oldest record.BatchID) error {
 	r.again.advanced(next.Seq)
+	if err := r.cl.endNarrowing(ctx, r.name, next.Seq); err != nil {
+		return err
+	}
 	return r.cl.noteFence(ctx, r.name, r.now.Load().sink.Delivery.Advanced(ctx, next, oldest))
 }
 

@@ -11,7 +11,9 @@ import (
 	"forebay/gateway/internal/delivery/aging"
 	"forebay/gateway/internal/delivery/logpoint"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/selection"
 	"forebay/sinks"
 )
 
@@ -23,6 +25,8 @@ type Rewinder struct {
 	live *reloadable
 	// Missing says why the destination's mark could not be lowered, or is nil.
 	Missing error
+	// Topics is [Options.Topics] of the command that is served.
+	Topics []string
 }
 
 // Step is durable when it returns nil. A crash is safe before and after each.
@@ -110,7 +114,7 @@ func (w *Rewinder) Asked(to logpoint.Point) (uint64, error) {
 	} else if to.Batches == nil {
 		from = to.Time.UTC().Format(time.RFC3339)
 	}
-	command := fmt.Sprintf("`forebay sinks backfill %s --from %s`", w.name, from)
+	command := fmt.Sprintf("`forebay sinks backfill %s --from %s%s`", w.name, from, api.TopicFlags(w.Topics))
 	known, _ := w.cl.lane.Sink(w.name)
 	r := RewindOf(w.cl.lane, w.name)
 	switch seq, err := to.First(w.cl.lane); {
@@ -123,6 +127,8 @@ func (w *Rewinder) Asked(to logpoint.Point) (uint64, error) {
 	case seq < known.Joined && !to.Oldest:
 		return 0, fmt.Errorf("cannot rewind sink %s past batch %v: earlier records were backfilled from Kafka; use %s instead",
 			w.name, w.cl.batch(known.Joined), command)
+	case len(w.Topics) > 0: // the other topics would seem to be missing from batches that the sink never received
+		return max(seq, known.Joined, w.Planned().Got.From), nil
 	default:
 		return max(seq, known.Joined), nil
 	}
@@ -131,14 +137,14 @@ func (w *Rewinder) Asked(to logpoint.Point) (uint64, error) {
 // Back returns the steps of a rewind. They never move the cursor forward.
 func (w *Rewinder) Back(id string, to logpoint.Point, options Options) []Step {
 	return []Step{
-		func(ctx context.Context) error { return w.begin(ctx, id, options) },
+		func(ctx context.Context) error { return w.begin(ctx, id, options, (*Rewind).narrow) },
 		func(ctx context.Context) error { return w.lowerHolders(ctx, to) },
 		func(ctx context.Context) error { return w.lowerCursor(ctx, to) },
 		w.noteRows,
 		w.openIfThere,
 		w.change(func(r *Rewind) {
 			r.Phase, r.To = Waiting, w.cursor()
-			r.Refused = w.cl.led.RefusedBetween(w.name, r.To, r.Until)
+			r.Refused = r.RefusedIn(w.cl.led, w.name, r.To, r.Until)
 		}),
 	}
 }
@@ -155,6 +161,7 @@ func (w *Rewinder) Undo() []Step {
 			r.Phase = Undone
 			r.Until = max(r.Had, r.Got.Until)
 			r.Options = Options{}
+			r.Narrowed = r.NarrowedBefore
 		}),
 		w.open,
 	}
@@ -162,7 +169,10 @@ func (w *Rewinder) Undo() []Step {
 
 // Release returns the step that lets the sink be resumed. For anew, see [Rewind].
 func (w *Rewinder) Release(anew bool) Step {
-	release := w.change(func(r *Rewind) { r.Phase, r.Anew, r.Count = Released, anew, r.Count+1 })
+	release := w.change(func(r *Rewind) {
+		r.Phase, r.Anew, r.Count = Released, anew, r.Count+1
+		r.Uncounted = max(r.Uncounted, r.Narrowed.Until) // the ledger will count only the redelivered topics
+	})
 	return func(ctx context.Context) error {
 		if err := w.forgetRefusals(ctx); err != nil {
 			return err
@@ -180,19 +190,36 @@ func (w *Rewinder) change(edit func(*Rewind)) Step {
 }
 
 // begin records what the destination has, unless a rewind that still holds the sink has done so.
-func (w *Rewinder) begin(ctx context.Context, id string, options Options) (err error) {
+// complete changes the value further before it is stored.
+func (w *Rewinder) begin(ctx context.Context, id string, options Options, complete func(*Rewind)) (err error) {
+	if err := w.CheckTopics(); err != nil {
+		return err
+	}
 	r := w.Planned()
 	if !r.Holds() {
 		if r.Had, err = w.firstMissing(ctx); err != nil {
 			return err
 		}
+		if err := w.checkIntact(ctx); err != nil {
+			return err
+		}
+		r.NarrowedBefore = w.cl.narrowingAt(w.name, w.cursor())
+		r.Narrowed = selection.Narrowing{Topics: r.NarrowedBefore.Topics, Until: max(r.NarrowedBefore.Until, r.Had)}
 		r.To = w.cursor()
 		r.Until = max(r.Until, r.Had)
 		r.Got.Until = max(r.Got.Until, r.Had)
 	}
 	options.WithRefused = options.WithRefused || r.WithRefused
 	r.ID, r.Phase, r.Options = id, Lowering, options
+	complete(&r)
 	return setRewind(ctx, w.cl.term, w.name, r)
+}
+
+// narrow limits a rewind in the log to the topics of its options.
+func (r *Rewind) narrow() {
+	if r.Narrowed.Topics = r.Topics; len(r.Topics) == 0 {
+		r.Narrowed.Until = 0
+	}
 }
 
 // ExpiredAt returns the [Options.Expired] for a command that began at some time. An unfinished rewind keeps
@@ -217,7 +244,7 @@ func (w *Rewinder) Planned() Rewind {
 	if last.Holds() {
 		return last
 	}
-	r := Rewind{Until: max(last.Until, w.firstUnsent()), Count: last.Count, Uncounted: last.Uncounted}
+	r := Rewind{Until: max(last.Until, w.firstUnsent()), Count: last.Count, Uncounted: last.Uncounted, Narrowed: last.Narrowed.From(w.cursor())}
 	r.Got = Batches{From: w.firstDone(), Until: max(last.Got.Until, w.cursor())}
 	if last.ID == "" { // an undo leaves the rows, and does not restore the ledger
 		r.Uncounted = max(r.Uncounted, last.Until)

@@ -2,7 +2,6 @@ package destinations
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,10 +10,11 @@ import (
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/internal/api"
 	"forebay/internal/record"
+	"forebay/internal/selection"
 	"forebay/replicate/state"
 )
 
-// maxStood bounds Rewind.Stood in bytes, and leaves room for the rest of the value.
+// maxStood bounds a value with Rewind.Stood in bytes, and leaves room for the fields that are set later.
 const maxStood = state.MaxValue - 4<<10
 
 // Standing is where a sink stands in each of its partitions, posted ones included.
@@ -41,18 +41,19 @@ func (w *Rewinder) Standing(ctx context.Context) (Standing, error) {
 }
 
 func (w *Rewinder) standingInLog(ctx context.Context, cursor uint64) (s Standing, err error) {
-	if s.Next, err = w.offsetsBefore(ctx, cursor); err != nil {
+	planned := w.Planned()
+	if s.Next, err = w.offsetsBefore(ctx, cursor, planned.Narrowed); err != nil {
 		return s, err
 	}
 	s.Had = maps.Clone(s.Next)
-	if until := w.Planned().Until; until > cursor {
-		s.Had, err = w.offsetsBefore(ctx, until)
+	if planned.Until > cursor {
+		s.Had, err = w.offsetsBefore(ctx, planned.Until, planned.Narrowed)
 	}
 	return s, err
 }
 
-func (w *Rewinder) offsetsBefore(ctx context.Context, seq uint64) (positions.Offsets, error) {
-	offsets, err := positions.Before(ctx, w.cl.led, seq)
+func (w *Rewinder) offsetsBefore(ctx context.Context, seq uint64, narrowed selection.Narrowing) (positions.Offsets, error) {
+	offsets, err := positions.BeforeNarrowed(ctx, w.cl.led, seq, narrowed)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +107,7 @@ func (s Standing) raiseHad(to positions.Offsets) {
 func (w *Rewinder) Backfill(id string, options Options, plan func(context.Context) (backfill.Progress, error)) []Step {
 	return []Step{
 		w.passLanded,
-		func(ctx context.Context) error { return w.begin(ctx, id, options) },
+		func(ctx context.Context) error { return w.begin(ctx, id, options, func(*Rewind) {}) },
 		w.noteStood,
 		func(ctx context.Context) error {
 			progress, err := plan(ctx)
@@ -149,7 +150,7 @@ func (w *Rewinder) noteStood(ctx context.Context) (err error) {
 	if r.Stood, err = w.stood(ctx, r); err != nil {
 		return err
 	}
-	if text, _ := json.Marshal(r.Stood); len(text) > maxStood { // cannot fail for this type
+	if len(r.text()) > maxStood {
 		r.Stood = nil
 		r.NoUndo = true
 	}
@@ -159,7 +160,7 @@ func (w *Rewinder) noteStood(ctx context.Context) (err error) {
 
 func (w *Rewinder) stood(ctx context.Context, r Rewind) (positions.Offsets, error) {
 	if !w.detached() {
-		return w.offsetsBefore(ctx, max(r.Had, w.cursor()))
+		return w.offsetsBefore(ctx, max(r.Had, w.cursor()), r.NarrowedBefore)
 	}
 	s, err := w.Standing(ctx)
 	return s.Next, err
@@ -181,6 +182,7 @@ func (w *Rewinder) enterDetached(phase Phase) Step {
 		r.To = w.cursor()
 		r.Until = r.To
 		r.Got = Batches{From: r.To, Until: r.To}
+		r.Narrowed, r.NarrowedBefore = selection.Narrowing{}, selection.Narrowing{}
 	})
 }
 

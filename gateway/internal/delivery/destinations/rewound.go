@@ -4,12 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"forebay/gateway/internal/delivery/aging"
 	"forebay/gateway/internal/delivery/backfill"
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/delivery/sinkstate"
 	"forebay/internal/record"
+	"forebay/internal/selection"
 	"forebay/replicate"
 	"forebay/sinks"
 )
@@ -63,10 +65,15 @@ type Rewind struct {
 	// Stood has the offsets to which the undo of a backfill returns. NoUndo says that they were too many.
 	Stood  positions.Offsets `json:"stood,omitempty"`
 	NoUndo bool              `json:"noUndo,omitempty"`
+	// Narrowed limits the deliveries from the log to some topics. NarrowedBefore is what an undo restores.
+	Narrowed       selection.Narrowing `json:"narrowed,omitzero"`
+	NarrowedBefore selection.Narrowing `json:"narrowedBefore,omitzero"`
 }
 
 // Options are what an operator has chosen for a rewind.
 type Options struct {
+	// Topics selects the topics that are redelivered. It is sorted, and is empty for all topics.
+	Topics []string `json:"topics,omitempty"`
 	// WithRefused gives the sink its refused records once more.
 	WithRefused bool `json:"withRefused,omitempty"`
 	// AcceptRefusals lets the policy drop records that were delivered before.
@@ -101,9 +108,13 @@ func AcceptRefusals(ctx context.Context, lead Lead, sink string) error {
 	return setRewind(ctx, lead.Term, sink, r)
 }
 
+// narrowedPrefix makes a value with a narrowing unreadable for version 0.6, which then holds the sink instead
+// of redelivering all topics.
+const narrowedPrefix = "2:"
+
 // RewindOf reads a sink's last rewind. A value that cannot be read holds the sink.
 func RewindOf(l positions.Values, sink string) (r Rewind) {
-	if text, there := sinkstate.Rewind.Of(l, sink); there && json.Unmarshal([]byte(text), &r) != nil {
+	if text, there := sinkstate.Rewind.Of(l, sink); there && json.Unmarshal([]byte(strings.TrimPrefix(text, narrowedPrefix)), &r) != nil {
 		return Rewind{Phase: Lowering}
 	}
 	return r
@@ -116,8 +127,15 @@ func (r Rewind) Holds() bool { return r.Phase == Lowering || r.Phase == Waiting 
 func (r Rewind) Repeats(cursor uint64) bool { return r.To <= cursor && cursor < r.Until }
 
 func setRewind(ctx context.Context, term *replicate.Term, name string, r Rewind) error {
+	return term.Set(ctx, sinkstate.Rewind.Key(name), r.text())
+}
+
+func (r Rewind) text() string {
 	text, _ := json.Marshal(r) // cannot fail for this type
-	return term.Set(ctx, sinkstate.Rewind.Key(name), string(text))
+	if len(r.Narrowed.Topics)+len(r.NarrowedBefore.Topics) > 0 {
+		return narrowedPrefix + string(text)
+	}
+	return string(text)
 }
 
 // followRewind makes an opening move the destination's mark to the cursor, if a rewind needs that.
@@ -161,6 +179,7 @@ func (cl *claimer) endRewind(ctx context.Context, name string) error {
 	r.Phase = Running
 	r.Had = 0
 	r.Stood = nil
+	r.NarrowedBefore = selection.Narrowing{}
 	r.Anew = false
 	return setRewind(ctx, cl.term, name, r)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"forebay/internal/record"
+	"forebay/internal/selection"
 )
 
 // format is the version of the text that destinations store.
@@ -28,6 +29,8 @@ type Stored struct {
 	Pending []Pending `json:"pending,omitempty"`
 	// Rewound says that a rewind has lowered Offsets, and waits for its resume.
 	Rewound bool `json:"rewound,omitempty"`
+	// Narrowed is set while only some topics are redelivered. Offsets already takes it into account.
+	Narrowed selection.Narrowing `json:"narrowed,omitzero"`
 	// Reused lists the topics in which older records may lie at or above Offsets.
 	Reused Reuse `json:"reused,omitempty"`
 	// Omitted is a checksum of the offsets that OmitDeleted has removed, or 0.

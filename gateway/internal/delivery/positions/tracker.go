@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"forebay/internal/record"
+	"forebay/internal/selection"
 	"forebay/receiver"
 	"forebay/replicate"
 	"forebay/replicate/state"
@@ -36,6 +37,8 @@ type encodedPositions struct {
 type tracked struct {
 	lock chan struct{}
 	window
+	// others begins where a narrowing ends.
+	others window
 }
 
 // NewTracker returns the tracker of a lane. It stays valid from term to term.
@@ -48,7 +51,7 @@ func (t *Tracker) Tracks(lane *replicate.Lane) bool { return t != nil && t.lane 
 
 // offsets asks a sink's window. The result has no posted topics, and is not below the offsets
 // that the sink was adopted with.
-func (t *Tracker) offsets(ctx context.Context, sink string, ask func(*window) (Offsets, error)) (Offsets, error) {
+func (t *Tracker) offsets(ctx context.Context, sink string, ask func(*tracked) (Offsets, error)) (Offsets, error) {
 	t.mu.Lock()
 	k := t.sinks[sink]
 	if k == nil {
@@ -62,7 +65,7 @@ func (t *Tracker) offsets(ctx context.Context, sink string, ask func(*window) (O
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	offsets, err := ask(&k.window)
+	offsets, err := ask(k)
 	if err != nil {
 		return nil, fmt.Errorf("finding the offsets of sink %s: %w", sink, err)
 	}
@@ -73,26 +76,39 @@ func (t *Tracker) offsets(ctx context.Context, sink string, ask func(*window) (O
 }
 
 // Before returns the positions of a destination that has all batches below the sink's cursor.
-func (t *Tracker) Before(ctx context.Context, sink string, cursor uint64) (Stored, error) {
-	offsets, err := t.offsets(ctx, sink, func(w *window) (Offsets, error) { return w.before(ctx, t.lane, cursor) })
+func (t *Tracker) Before(ctx context.Context, sink string, cursor uint64, narrowed selection.Narrowing) (Stored, error) {
+	return t.stored(ctx, sink, narrowed.From(cursor), func(w *window) (Offsets, error) { return w.before(ctx, t.lane, cursor) })
+}
+
+// stored describes the offsets that ask returns, with the other topics at the end of the narrowing.
+func (t *Tracker) stored(ctx context.Context, sink string, narrowed selection.Narrowing, ask func(*window) (Offsets, error)) (Stored, error) {
+	offsets, err := t.offsets(ctx, sink, func(k *tracked) (Offsets, error) {
+		offsets, err := ask(&k.window)
+		if err != nil || narrowed.Until == 0 {
+			k.others = window{}
+			return offsets, err
+		}
+		return offsets, k.others.raiseOthers(ctx, t.lane, offsets, narrowed)
+	})
 	if err != nil {
 		return Stored{}, err
 	}
-	return t.Describe(ctx, sink, offsets), nil
+	stored := t.Describe(ctx, sink, offsets)
+	stored.Narrowed = narrowed
+	return stored, nil
 }
 
 // After returns the text to store with the batch at the sink's cursor, once it is settled. For a
 // run, seq is its last batch. isDeleted is as for [Stored.OmitDeleted].
-func (t *Tracker) After(ctx context.Context, sink string, seq uint64, isDeleted func(topic string) bool) (string, error) {
+func (t *Tracker) After(ctx context.Context, sink string, seq uint64, narrowed selection.Narrowing, isDeleted func(topic string) bool) (string, error) {
 	first, _ := t.lane.RunOf(sink, seq)
 	if known, _ := t.lane.Sink(sink); known.Cursor > first {
 		first = min(known.Cursor, seq) // the rest of a run that was partly released
 	}
-	offsets, err := t.offsets(ctx, sink, func(w *window) (Offsets, error) { return w.after(ctx, t.lane, first, seq) })
+	stored, err := t.stored(ctx, sink, narrowed.From(seq+1), func(w *window) (Offsets, error) { return w.after(ctx, t.lane, first, seq) })
 	if err != nil {
 		return "", err
 	}
-	stored := t.Describe(ctx, sink, offsets)
 	stored.OmitDeleted(t.lane, isDeleted)
 	return t.encode(stored), nil
 }
@@ -142,7 +158,7 @@ func (t *Tracker) Safe(ctx context.Context, gets func(record.SinkState) func(top
 		if !sink.Detached && sink.Cursor > last {
 			continue // it lacks only what is not cut yet
 		}
-		offsets, err := t.offsets(ctx, sink.Name, func(w *window) (Offsets, error) {
+		offsets, err := t.offsets(ctx, sink.Name, func(w *tracked) (Offsets, error) {
 			// A delivery may have moved the window since the list was read.
 			sink, _ = t.lane.Sink(sink.Name)
 			if sink.Detached {

@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"forebay/internal/record"
+	"forebay/internal/selection"
 	"forebay/replicate/state"
 )
 
@@ -165,4 +166,25 @@ func lowest(uncut []state.PartitionPosition, all map[Partition][]stretch) Offset
 // whose offsets the state has forgotten.
 func Before(ctx context.Context, log Batches, seq uint64) (Offsets, error) {
 	return new(window).before(ctx, log, seq)
+}
+
+// BeforeNarrowed is [Before] for a destination that may already have later records of some topics.
+func BeforeNarrowed(ctx context.Context, log Batches, seq uint64, narrowed selection.Narrowing) (Offsets, error) {
+	offsets, err := Before(ctx, log, seq)
+	if err != nil || !narrowed.Covers(seq) {
+		return offsets, err
+	}
+	return offsets, new(window).raiseOthers(ctx, log, offsets, narrowed)
+}
+
+// raiseOthers moves the topics that are not redelivered to the end of the narrowing.
+func (w *window) raiseOthers(ctx context.Context, log Batches, offsets Offsets, narrowed selection.Narrowing) error {
+	ends, err := w.before(ctx, log, narrowed.Until)
+	isRewound := selection.Selects(narrowed.Topics)
+	for p, end := range ends {
+		if !isRewound(p.Topic) {
+			offsets[p] = end
+		}
+	}
+	return err
 }

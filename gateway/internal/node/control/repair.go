@@ -10,7 +10,11 @@ import (
 
 // RepairSink rewinds an SQL sink, deletes the rows that come again, and waits until they are back.
 func (ops *Sinks) RepairSink(ctx context.Context, name string, order api.RewindOrder, progress func(string)) (api.SinkRepaired, error) {
-	if err := ops.awaitAble(ctx, (*destinations.Registry).CanRepair); err != nil {
+	check := (*destinations.Registry).CanRepair
+	if len(order.Topics) > 0 {
+		check = (*destinations.Registry).CanNarrow
+	}
+	if err := ops.awaitAble(ctx, check); err != nil {
 		return api.SinkRepaired{}, err
 	}
 	return ops.InAllLanes(name).Repair(ctx, ops.RepairCluster(name), order, progress)

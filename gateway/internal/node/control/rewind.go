@@ -21,6 +21,9 @@ func (ops *Sinks) RewindSink(ctx context.Context, name string, order api.RewindO
 	if order.From != "" {
 		check = (*destinations.Registry).CanBackfill
 	}
+	if len(order.Topics) > 0 {
+		check = (*destinations.Registry).CanNarrow
+	}
 	if err := ops.awaitAble(ctx, check); err != nil {
 		return api.SinkRewound{}, err
 	}

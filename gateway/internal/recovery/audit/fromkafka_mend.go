@@ -26,12 +26,14 @@ func (l *lack) add(at spot) {
 func (s *kafkaSource) noteDamage(kind Kind, at spot) {
 	if isExtraRow := kind == Repeated || kind == Filtered || kind == Unknown; !isExtraRow {
 		s.lack.add(at)
+		s.damaged.add(at.share)
 	}
 }
 
 func (s *kafkaSource) noteDamagedKey(key *keyHistory) {
 	for _, c := range []*change{key.base, key.last} {
 		s.lack.add(spot{share: s.shares[c.stream], offset: c.offset, timestamp: c.timestamp})
+		s.damaged.add(s.shares[c.stream])
 	}
 }
 
@@ -89,7 +91,7 @@ func (s *kafkaSource) mend() (steps []string) {
 	}
 	switch {
 	case s.lack.some && s.traits.Totals: // they can only be computed again as a whole
-		steps = append(steps, hint.Command("sinks backfill", []string{s.Sink}, "--from oldest --apply"))
+		steps = append(steps, hint.Command("sinks backfill", []string{s.Sink}, "--from", s.withTopics("oldest"), "--apply"))
 	case s.lack.beyondLog:
 		steps = append(steps, s.backfillCommand())
 	case s.lack.some:
@@ -103,6 +105,7 @@ func (s *kafkaSource) backfillCommand() string {
 	if s.lack.from <= 0 || (s.excused.has(beforeFirstRows) && s.audit.Since.Oldest) {
 		from = "oldest"
 	}
+	from = s.withTopics(from)
 	if s.built.Repair.Table != nil {
 		return hint.Command("sinks backfill", []string{s.Sink}, "--from", from, "--apply")
 	}

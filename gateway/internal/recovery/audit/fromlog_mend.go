@@ -80,6 +80,9 @@ func (s *logSource) advise() {
 			s.damage.add(record.BatchID{Lane: k, Seq: lane.first})
 			s.damage.add(record.BatchID{Lane: k, Seq: lane.last})
 		}
+		for number := range s.refusals.passingShares {
+			s.damaged.add(s.shares[number])
+		}
 	}
 	for k, lane := range s.damage { // a run is mended whole
 		v := s.audit.views[k]
@@ -103,16 +106,17 @@ const correctMapping = "The current mapping refuses records that were delivered 
 // without --apply.
 func (s *logSource) rewindSteps(from, byHand string) []string {
 	if s.built.Repair.Table != nil {
-		return []string{s.rewindCommand("--to", from, "--apply")}
+		return []string{s.rewindCommand(from, "--apply")}
 	}
 	return s.rewindByHand(from, byHand)
 }
 
 func (s *logSource) rewindByHand(from, step string) []string {
-	return []string{s.rewindCommand("--to", from), step, hint.Command("sinks resume", []string{s.Sink}) + ", with the flags that the rewind prints."}
+	return []string{s.rewindCommand(from), step, hint.Command("sinks resume", []string{s.Sink}) + ", with the flags that the rewind prints."}
 }
 
-func (s *logSource) rewindCommand(flags ...string) string {
+func (s *logSource) rewindCommand(to string, flags ...string) string {
+	flags = slices.Insert(flags, 0, "--to", s.withTopics(to))
 	if len(s.refusals.passing) > 0 {
 		flags = append(flags, "--with-refused")
 	}
@@ -138,7 +142,7 @@ func (s *logSource) mendKeys() (steps []string) {
 	case len(s.damage) == 0:
 		return steps
 	case s.traits.Totals: // they can only be computed again as a whole
-		return append(steps, s.rewindCommand("--to oldest --apply"))
+		return append(steps, s.rewindCommand("oldest", "--apply"))
 	case s.has(Ahead):
 		return append(steps, "A record cannot replace a row that has a higher version. Lower the version of those rows or set it to NULL, and then run the audit again.")
 	case s.has(Kept):
@@ -180,6 +184,7 @@ func (s *logSource) mendOffsets(rows *offsetComparison) []string {
 			return s.copySteps(why + ", and the log no longer contains all records")
 		}
 		from = "oldest"
+		s.damaged.hasUnknown = s.damaged.hasUnknown || why != s.traits.Untraceable // only a whole rewind has all rows at those offsets
 	}
 	for k, surplus := range rows.surplus {
 		if damaged, has := s.damage[k]; from == "oldest" || (has && damaged.first <= surplus.last) {

@@ -15,6 +15,8 @@ type refusals struct {
 	// open counts them, after settle. passing holds the batches of those that today's mapping takes.
 	open    int64
 	passing damage
+	// passingShares has the numbers of their shares.
+	passingShares map[uint32]bool
 	// lowest has the first refused offset of each partition, by lane.
 	lowest map[uint32]positions.Offsets
 }
@@ -23,7 +25,7 @@ func newRefusals(scratch Scratch) refusals {
 	inTurn := func(a, b item) int {
 		return cmp.Or(byOffset(a, b), cmp.Compare(a.seq, b.seq), cmp.Compare(a.role, b.role))
 	}
-	return refusals{items: scratch.newSorter(inTurn), passing: damage{}, lowest: map[uint32]positions.Offsets{}}
+	return refusals{items: scratch.newSorter(inTurn), passing: damage{}, passingShares: map[uint32]bool{}, lowest: map[uint32]positions.Offsets{}}
 }
 
 func (r *refusals) add(g given, as role) error {
@@ -68,6 +70,7 @@ func (r *refusals) count(standing []item) {
 		}
 		if it.role == wanted {
 			r.passing.add(it.batch())
+			r.passingShares[it.stream] = true
 		}
 	}
 }

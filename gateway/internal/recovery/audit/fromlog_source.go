@@ -191,12 +191,16 @@ func (s *logSource) originOf(sh *share, named *readback.Origin) origin {
 	return audited
 }
 
-func (s *logSource) noteDamage(_ Kind, at spot) { s.damage.add(at.batch) }
+func (s *logSource) noteDamage(_ Kind, at spot) {
+	s.damage.add(at.batch)
+	s.damaged.add(at.share)
+}
 
 func (s *logSource) noteDamagedKey(key *keyHistory) {
 	s.damagedKey = key.last.Key.Digest
 	for _, c := range key.firsts {
 		s.damage.add(c.batch)
+		s.damaged.add(s.shares[c.stream])
 	}
 }
 

@@ -83,6 +83,7 @@ func (k *keyComparison) expect(ctx context.Context, g given) error {
 	if len(k.changes.Writes) == 0 {
 		return nil
 	}
+	g.share.noteTable(k.changes.Table)
 	return k.addChanges(g)
 }
 

@@ -105,6 +105,8 @@ type Result struct {
 	// Damage has the batches with differences in each lane, and Repair the steps that remove them.
 	Damage []Span
 	Repair []string
+	// Topics has the topics that those steps redeliver, or is nil for all topics.
+	Topics []string
 	// DamagedKey is the digest of one key that differs, in a destination with keys.
 	DamagedKey uint64
 	// Columns has those that a smaller window needs to find the same differences.
@@ -167,6 +169,7 @@ func (r *liveRun) resultOf(s *sinkCheck) (*Result, error) {
 		return result, nil
 	}
 	result.Differences, result.Repair, result.DamagedKey = s.Differences, s.Mend, source.damagedKey
+	result.Topics = s.repairTopics()
 	for _, name := range s.traits.SetColumns {
 		result.Columns = append(result.Columns, digestOfColumn(name))
 	}

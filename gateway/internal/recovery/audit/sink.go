@@ -49,6 +49,7 @@ type sinkCheck struct {
 	// held has the records that wait for [readback.Abilities.Prefetch].
 	held heldRecords
 
+	damaged damagedTopics
 	excused excuses
 	// hasFiltered is true if today's mapping produces no row for one of the records.
 	hasFiltered bool

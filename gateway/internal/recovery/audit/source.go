@@ -3,6 +3,7 @@ package audit
 import (
 	"context"
 	"math"
+	"strings"
 
 	"forebay/gateway/internal/delivery/aging"
 	"forebay/internal/readback"
@@ -90,6 +91,17 @@ type share struct {
 	refused, skipped offsetSet
 	// reused is true if other records may have had the same offsets.
 	reused bool
+	// tables has the tables to which its records write, in a destination with keys.
+	tables map[string]bool
+}
+
+func (sh *share) noteTable(name string) {
+	if sh.tables == nil {
+		sh.tables = map[string]bool{}
+	}
+	if !sh.tables[name] {
+		sh.tables[strings.Clone(name)] = true
+	}
 }
 
 // noOffsets is the span that any first offset replaces.

@@ -62,6 +62,22 @@ func (a *adviser) unchecked(err error) string {
 	return fmt.Sprintf("The keys and versions could not be checked (%s). Run %s instead, which checks them before it changes anything.", api.OneLine(err), a.command.applied())
 }
 
+// checkSharers is [Local.checkSharers], within the time limit of the other checks.
+func (a *adviser) checkSharers(ctx context.Context, lanes []Answer) error {
+	if len(sharersOf(lanes)) == 0 {
+		return nil
+	}
+	if a.local == nil {
+		return errUnchanged("The sink's other topics may write to the same table, which could not be checked: " + api.OneLine(a.failure) + ".")
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, trialWait, fmt.Errorf("the check timed out after %v, a limit that does not apply with --apply", trialWait))
+	defer cancel()
+	if err := a.local.checkSharers(ctx, a.command, lanes, func() {}); err != nil {
+		return errUnchanged(err.Error())
+	}
+	return nil
+}
+
 // checkKeys refuses what no edit and no deletion can mend before the resume.
 func (a *adviser) checkKeys(ctx context.Context, lanes []Answer) error {
 	v, err := a.judgeKeys(ctx, lanes)
@@ -113,6 +129,9 @@ func (a *adviser) advise(ctx context.Context, lanes []Answer, r *api.SinkRewound
 		a.warn("The rows to delete could not be determined (%s). Run the command again to see them.", api.OneLine(a.failure))
 	case a.local.Built.Repair.Finder == nil:
 		a.warn("The destination keeps the records that it has already received, so its readers will see the redelivered records twice.")
+		if lanes[0].isNarrowed() {
+			a.warn("If the destination keeps only the last record of each key, a redelivered record may replace a newer one from another topic.")
+		}
 		if again := redelivery(lanes); again.Unsure != "" && !again.Whole {
 			a.warn("Do not delete anything based on these offsets alone. They may also match earlier records, because %s.", again.Unsure)
 		}
@@ -137,8 +156,8 @@ func (a *adviser) adviseByLedger(ctx context.Context, lanes []Answer, r *api.Sin
 		r.Next += " --accept-repeats"
 	}
 	// A record may give several rows, and may fill columns that the mapping does not name.
-	isEstimate := a.command.backfills() || a.local.Settings.ExpiresAfter > 0
-	needsRecords := err == nil && ((isEstimate && d.Matches > d.written) || len(d.Unrestorable) > 0)
+	mayNeedMore := err == nil && (d.isEstimate || a.local.Settings.ExpiresAfter > 0) && d.Matches > d.written
+	needsRecords := mayNeedMore || (err == nil && len(d.Unrestorable) > 0)
 	if unlisted || needsRecords {
 		var found *forecast
 		if found, err = a.local.try(ctx, lanes, false, func() {}); err == nil {
@@ -150,6 +169,8 @@ func (a *adviser) adviseByLedger(ctx context.Context, lanes []Answer, r *api.Sin
 		a.warn("No table contains rows from these batches, so there is nothing to delete.")
 	case err != nil:
 		a.offer(a.removal(ctx, lanes), r, concern{api.RiskRows, uncounted(err)})
+	case d.takesOthers(a.command, lanes) != "":
+		a.warn("%s", d.takesOthers(a.command, lanes))
 	case d.tooShort():
 		a.warn("No statement can delete only the rows that will be redelivered, because %s. To start from the oldest record instead, run %s.", d.Empties, a.command.to("oldest"))
 	default:

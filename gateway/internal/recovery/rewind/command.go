@@ -12,6 +12,7 @@ type command struct {
 // commandFor returns a command that repeats the rewind or backfill which waits.
 func (s Sink) commandFor(lanes []Answer) command {
 	c := command{sink: s.Name}
+	c.Topics = lanes[0].Planned.Topics
 	if r := s.report(lanes, true); r.From != "" {
 		c.From = r.From
 	} else {
@@ -77,6 +78,6 @@ func (c command) applied() command {
 	return c
 }
 
-func adviceToBackfill(sink string) string {
-	return "Kafka may have older records than the log. To backfill from Kafka, run `" + api.RewindOrder{From: "oldest"}.Command(sink) + "`."
+func adviceToBackfill(sink string, topics []string) string {
+	return "Kafka may have older records than the log. To backfill from Kafka, run `" + api.RewindOrder{From: "oldest", Topics: topics}.Command(sink) + "`."
 }

@@ -23,8 +23,8 @@ type deletion struct {
 	// written counts the rows that the range has written, and newer those of later batches.
 	written, newer int64
 	oldest, posted bool
-	// fromKafka says that no ledger knows the rows, so that written is an estimate.
-	fromKafka bool
+	// isEstimate says that no ledger knows the rows of the range, as is always true if they are fromKafka.
+	isEstimate, fromKafka bool
 	// byLedger is true if the ledger has lowered that estimate.
 	byLedger bool
 	// sparesExpired is true if the spans omit the offsets of expired records.
@@ -34,9 +34,15 @@ type deletion struct {
 	edge    backfill.Edge
 }
 
+// isUncounted reports whether the ledger lacks the number of rows that the lane's range has written.
+func (s *Survey) isUncounted() bool {
+	return s.Kafka != nil || s.isNarrowed() || s.Applied == 0 || s.From < s.Planned.Uncounted
+}
+
 func newDeletion(lanes []Answer) *deletion {
 	d := &deletion{Deletion: sinks.Deletion{Redelivery: redelivery(lanes)}, oldest: fromOldest(lanes)}
 	for _, l := range lanes {
+		d.isEstimate = d.isEstimate || l.isUncounted()
 		if l.Kafka != nil {
 			d.fromKafka = true
 			d.thinned = cmp.Or(d.thinned, l.Kafka.Thinned)
@@ -65,15 +71,15 @@ func (l *Local) count(ctx context.Context, d *deletion, lanes []Answer, found *f
 		all := sinks.BatchRange{Lane: uint32(k), From: lane.From, Until: lane.until()}
 		d.Batches = append(d.Batches, all)
 		later = append(later, sinks.BatchRange{Lane: all.Lane, From: all.Until, Until: math.MaxInt64})
-		if d.fromKafka || lane.Applied == 0 || lane.From < lane.Planned.Uncounted {
+		if lane.isUncounted() {
 			d.written += lane.Records - lane.Refused
 			continue
 		}
 		d.written += lane.Planned.Rows
 		inLedger = append(inLedger, sinks.BatchRange{Lane: all.Lane, From: all.From, Until: cmp.Or(lane.Planned.RowsFrom, all.Until)})
 	}
-	if d.fromKafka && found != nil {
-		d.written = found.rows + found.rowless
+	if d.isEstimate && found != nil {
+		d.written, inLedger = found.rows+found.rowless, nil
 	}
 	deleter := l.Built.Repair.Table.Deleter()
 	if d.RowCount, err = deleter.CountRows(ctx, d.Deletion); err != nil {
@@ -146,6 +152,9 @@ func (d *deletion) explained() string {
 	}
 	if d.fromKafka {
 		return fmt.Sprintf("the records in Kafka account for %d", d.written)
+	}
+	if d.isEstimate {
+		return fmt.Sprintf("the records to be redelivered account for %d", d.written)
 	}
 	return fmt.Sprintf("the batches to be redelivered wrote %d", d.written)
 }

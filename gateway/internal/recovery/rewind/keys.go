@@ -29,7 +29,7 @@ type keyVerdict struct {
 
 func (l *Local) judgeKeys(ctx context.Context, c command, lanes []Answer, found *forecast) keyVerdict {
 	v := keyVerdict{Findings: found.keys, command: c, lanes: lanes, remapped: l.remapped(), refusedBefore: l.refusedBefore()}
-	v.overwritesPosts = c.backfills() && found.isUnversioned && l.hasPosts()
+	v.overwritesPosts = c.backfills() && found.isUnversioned && l.hasPosts(c.Topics)
 	v.resetsOnlyGenerated = found.resetsOnlyGenerated
 	if v.ofRange() == "" {
 		return v
@@ -62,7 +62,7 @@ func (v keyVerdict) disorder() string {
 		return v.split()
 	}
 	return sentences(v.split(), "The sink has also received records over HTTP. If those have the same keys as records in Kafka, a backfill overwrites their values with older ones. "+
-		"`forebay sinks rewind "+v.command.sink+" --to oldest --apply` redelivers both in their original order. To accept the risk, add --accept=order.")
+		"`"+api.RewindOrder{To: "oldest", Topics: v.command.Topics}.Command(v.command.sink)+" --apply` redelivers both in their original order. To accept the risk, add --accept=order.")
 }
 
 func (v keyVerdict) split() string {
@@ -144,7 +144,7 @@ func (v keyVerdict) rewrite() string {
 	text := v.ofRange() + " Delete those rows, and run the command again. Alternatively, to delete and rewrite all rows of the range, " +
 		"losing any values that the range does not contain, run " + v.command.applied().accepting(api.RiskRewrite).String() + "."
 	if !v.command.backfills() && fromOldest(v.lanes) && !redelivery(v.lanes).Whole {
-		return sentences(text, adviceToBackfill(v.command.sink))
+		return sentences(text, adviceToBackfill(v.command.sink, v.command.Topics))
 	}
 	return text
 }

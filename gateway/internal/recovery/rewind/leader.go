@@ -120,6 +120,7 @@ func (l Leader) Serve(ctx context.Context, q Request) (a Answer, err error) {
 	if err != nil {
 		return a, conflict("%w", err)
 	}
+	w.Topics = q.Topics
 	if !q.Began.IsZero() {
 		q.Expired = w.ExpiredAt(q.Began)
 	}
@@ -150,7 +151,7 @@ func (l Leader) Serve(ctx context.Context, q Request) (a Answer, err error) {
 func (l Leader) watch(sink string) Answer {
 	known, _ := l.Lane.Sink(sink)
 	r := destinations.RewindOf(l.Lane, sink)
-	a := Answer{Health: l.Health, Survey: Survey{Rewind: r, Cursor: known.Cursor, Refused: l.Lane.RefusedBetween(sink, r.To, r.Until)}}
+	a := Answer{Health: l.Health, Survey: Survey{Rewind: r, Cursor: known.Cursor, Refused: r.RefusedIn(l.Lane, sink, r.To, r.Until)}}
 	if known.Paused {
 		a.Health = Health{Stopped: true, Problem: "an operator paused the sink"}
 	}

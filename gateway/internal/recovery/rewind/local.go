@@ -8,6 +8,7 @@ import (
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/internal/readback"
+	"forebay/internal/selection"
 	"forebay/replicate"
 )
 
@@ -38,9 +39,10 @@ func (l *Local) refusedBefore() bool {
 	})
 }
 
-// hasPosts reports whether the sink may have received records over HTTP.
-func (l *Local) hasPosts() bool {
-	gets := l.Config.SinkGets(l.Name)
+// hasPosts reports whether the sink may have received records of some topics over HTTP.
+func (l *Local) hasPosts(topics []string) bool {
+	receives, selects := l.Config.SinkGets(l.Name), selection.Selects(topics)
+	gets := func(topic string) bool { return receives(topic) && selects(topic) }
 	return slices.ContainsFunc(l.Lanes, func(lane *replicate.Lane) bool { return hasPosts(lane, gets) })
 }
 

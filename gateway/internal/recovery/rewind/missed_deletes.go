@@ -45,8 +45,8 @@ func (r *repair) undeleted(keys upserts.Findings) string {
 
 // settleDeletes follows a backfill. The table is checked again, because a tombstone may have expired
 // between the first check and its delivery.
-func (r *repair) settleDeletes(ctx context.Context) error {
-	if r.local.missedDeletes() == nil {
+func (r *repair) settleDeletes(ctx context.Context, isNarrowed bool) error {
+	if r.local.missedDeletes() == nil || isNarrowed { // the other topics may have missed deletes too
 		return nil
 	}
 	if !r.command.Accepts(api.RiskOutdated) {

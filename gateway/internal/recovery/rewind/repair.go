@@ -164,7 +164,7 @@ func (r *repair) finish(ctx context.Context, before []Answer, result api.SinkRep
 	if r.command.backfills() { // it stops at each refusal that nobody has accepted
 		result.From = cmp.Or(result.From, r.command.From)
 		result.Next = "forebay audit --sink " + r.Name + " --from-kafka --strict"
-		err = r.settleDeletes(ctx)
+		err = r.settleDeletes(ctx, len(after[0].Rewind.Topics) > 0)
 	} else {
 		err = r.checkAllTaken(after)
 	}

@@ -40,6 +40,7 @@ func redelivery(lanes []Answer) sinks.Redelivery {
 	all.Spans = slices.Compact(all.Spans)
 	slices.Sort(all.Topics)
 	all.Topics = slices.Compact(all.Topics)
+	all.Whole = all.Whole && len(sharersOf(lanes)) == 0
 	return all
 }
 
@@ -48,7 +49,7 @@ func (s Sink) report(lanes []Answer, dryRun bool) api.SinkRewound {
 	r := api.SinkRewound{
 		Sink: s.Name, DryRun: dryRun, To: batchList(len(lanes), func(k int) uint64 { return lanes[k].From }),
 		RoomBytes: lanes[0].RoomBytes, Next: "forebay sinks resume " + s.Name,
-		Partitions: []api.RewoundPartition{}, Statements: []string{},
+		Topics: lanes[0].Planned.Topics, Partitions: []api.RewoundPartition{}, Statements: []string{},
 	}
 	var spans []sinks.Span
 	for _, l := range lanes {

@@ -62,6 +62,9 @@ func (s Sink) Rewind(ctx context.Context, order api.RewindOrder) (none api.SinkR
 		return s.undo(ctx, lanes, order.DryRun)
 	}
 	a := s.newAdviser(ctx, order)
+	if err := a.checkSharers(ctx, lanes); err != nil {
+		return none, err
+	}
 	if err := a.checkKeys(ctx, lanes); err != nil {
 		return none, err
 	}
@@ -78,11 +81,18 @@ func (s Sink) Rewind(ctx context.Context, order api.RewindOrder) (none api.SinkR
 	return r, nil
 }
 
+// maxTopicBytes bounds the topics of one command, which the lane's value contains several times.
+const maxTopicBytes = 8 << 10
+
 // requestFor fixes the time that a duration means.
 func requestFor(order api.RewindOrder) (q Request, err error) {
 	q = Request{Verb: look, Options: destinations.Options{WithRefused: order.WithRefused, AcceptRefusals: order.AcceptRefusals}}
 	if err := order.Accept.Validate(); err != nil {
 		return q, err
+	}
+	q.Topics = slices.Compact(slices.Sorted(slices.Values(order.Topics)))
+	if slices.Contains(q.Topics, "") || len(api.TopicFlags(q.Topics)) > maxTopicBytes {
+		return q, fmt.Errorf("--topic needs the name of a topic, and all names together may have %d bytes", maxTopicBytes)
 	}
 	q.Began = time.Now()
 	switch {
@@ -103,7 +113,7 @@ func (s Sink) look(ctx context.Context, order command) (q Request, lanes []Answe
 		return q, nil, forward.Refuse(api.ErrInvalid, "%w", err)
 	}
 	q.Command = order.line()
-	lanes, err = s.all(ctx, q)
+	lanes, err = s.lookAtTopics(ctx, order, &q)
 	switch {
 	case err != nil:
 	case partlyResumed(lanes):
@@ -111,6 +121,8 @@ func (s Sink) look(ctx context.Context, order command) (q Request, lanes []Answe
 	case order.Undo:
 	case slices.ContainsFunc(lanes, undoing):
 		err = s.errUndoing()
+	case obstacleIn(lanes) != "":
+		err = conflict("%s", obstacleIn(lanes))
 	case order.backfills():
 		err = checkBackfill(order, lanes)
 	case !slices.ContainsFunc(lanes, func(l Answer) bool { return l.From < l.Cursor || l.HalfSent || holds(l) }):
@@ -119,6 +131,26 @@ func (s Sink) look(ctx context.Context, order command) (q Request, lanes []Answe
 			sentences(warningsOf(lanes)...)))
 	}
 	return q, lanes, err
+}
+
+// lookAtTopics surveys the lanes. If the command names all topics of the sink, it removes them from the request.
+func (s Sink) lookAtTopics(ctx context.Context, c command, q *Request) ([]Answer, error) {
+	lanes, err := s.all(ctx, *q)
+	if err != nil || len(q.Topics) == 0 {
+		return lanes, err
+	}
+	if leavesOut, err := checkTopics(c, lanes); leavesOut || err != nil {
+		return lanes, err
+	}
+	q.Topics = nil
+	return s.all(ctx, *q)
+}
+
+func obstacleIn(lanes []Answer) (why string) {
+	for _, l := range lanes {
+		why = cmp.Or(why, l.Obstacle)
+	}
+	return why
 }
 
 func checkBackfill(c command, lanes []Answer) error {
@@ -293,7 +325,13 @@ func (s Sink) check(ctx context.Context, lanes []Answer, accepts api.SinkResumpt
 	again := s.commandFor(lanes)
 	fills := err == nil && again.backfills() && slices.ContainsFunc(lanes, incomplete)
 	why := "its destination may still contain the records that will be redelivered."
-	switch dropped := a.Repeats == sinks.RepeatsNoTable; {
+	dropped := a.Repeats == sinks.RepeatsNoTable
+	if lanes[0].isNarrowed() && (dropped || a.Absent) {
+		again.Topics = nil
+		return false, conflict("the destination of sink %s is missing, so the other topics have to be redelivered too. "+
+			"Restore the destination, or run %s", s.Name, again.to("oldest"))
+	}
+	switch {
 	case err != nil && !accepts.AcceptRepeats:
 		return false, fmt.Errorf("checking for rows that would be duplicated: %w. Try again, or skip the check with `%s --accept-repeats`", err, resume)
 	case dropped && fromOldest(lanes), (dropped || a.Absent) && accepts.AcceptMissing:

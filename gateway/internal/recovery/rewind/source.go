@@ -95,8 +95,12 @@ func (s *source) readLog(ctx context.Context, lane *replicate.Lane, survey *Surv
 		from, until, role = until, lane.LastSeq()+1, upserts.Later
 	}
 	feed := destinations.NewFeed(lane, s.local.Name, destinations.ConfiguredTopics(s.local.Config, s.local.Name))
+	selects := survey.selects()
 	for b := range destinations.BatchesBetween(lane, from, until) {
 		err := feed.Read(ctx, b.ID.Seq, survey.Planned.WithRefused && which == inRange, func(rec selection.Item) error {
+			if !selects(rec.Topic) {
+				return nil
+			}
 			at := upserts.Place{Lane: b.ID.Lane, Seq: b.ID.Seq, Index: rec.Index, Offset: rec.Offset, Timestamp: rec.Timestamp}
 			if which == inRange && (rec.Refused || at.Seq < survey.Planned.Got.From) {
 				return fn(placed{Item: rec, at: at, role: upserts.Untried})
@@ -131,7 +135,7 @@ func (s *source) readKafka(ctx context.Context, lane *replicate.Lane, survey *Su
 	if survey.Planned.WithRefused {
 		feed.Omissions.Unpark(r.Start)
 	}
-	return feed.Read(ctx, from, until, func(rec *record.Record) error {
+	return feed.Read(ctx, survey.only(from), until, func(rec *record.Record) error {
 		return fn(placed{Item: selection.Item{Record: rec}, at: s.partitions.Place(rec), role: role})
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/positions"
+	"forebay/gateway/internal/delivery/topictables"
 	"forebay/internal/record"
 	"forebay/internal/selection"
 	"forebay/replicate"
@@ -52,6 +53,13 @@ type Survey struct {
 	// Kafka is nil if the records come from the log. Otherwise no batch comes again, Records counts
 	// offsets, and Oldest says that Kafka has no earlier record.
 	Kafka *KafkaRange `json:"kafka,omitempty"`
+	// Naming is that of the sink. Obstacle says why the command cannot be limited to its topics, or is "".
+	// If it is limited, only Again.Topics includes the other topics.
+	Naming   topictables.Naming `json:"naming,omitempty"`
+	Obstacle string             `json:"obstacle,omitempty"`
+
+	// isInverted is set by [Survey.ofOthers].
+	isInverted bool
 }
 
 // until is the first batch that does not come again.
@@ -76,6 +84,13 @@ func (l Leader) newSurvey(w *destinations.Rewinder, q Request) Survey {
 	s.Planned.WithRefused = s.Planned.WithRefused || q.WithRefused
 	if !q.Began.IsZero() {
 		s.Planned.Expired = q.Expired
+	}
+	s.Naming, s.Planned.Topics = topictables.NamingOf(new(l.Config.Sinks[q.Sink])), s.Rewind.Topics
+	if q.To != nil || q.From != nil {
+		s.Planned.Topics = q.Topics
+		if err := w.CheckTopics(); err != nil {
+			s.Obstacle = err.Error()
+		}
 	}
 	s.warnOfOmitted(l.Lane, q)
 	s.Applied = l.Lane.AppliedIndex()
@@ -111,10 +126,13 @@ type surveyor struct {
 	adopted positions.Adopted
 	feed    *destinations.Feed
 	spans   map[positions.Partition]sinks.Span
+	// others has the topics of the range that are not redelivered.
+	others map[string]bool
 }
 
 func (l Leader) surveyLog(ctx context.Context, w *destinations.Rewinder, q Request) (_ Survey, err error) {
 	s := &surveyor{Survey: l.newSurvey(w, q), lead: l.Lead, config: l.Config, sink: q.Sink, spans: map[positions.Partition]sinks.Span{}}
+	s.others = map[string]bool{}
 	topics := destinations.ConfiguredTopics(l.Config, q.Sink)
 	s.feed = destinations.NewFeed(l.Lane, q.Sink, topics)
 	if q.To != nil {
@@ -142,7 +160,7 @@ func (l Leader) surveyLog(ctx context.Context, w *destinations.Rewinder, q Reque
 	}
 	s.conclude()
 	if s.Oldest && !s.Again.Whole && len(l.Config.KafkaSources()) > 0 {
-		s.warn(adviceToBackfill(q.Sink))
+		s.warn(adviceToBackfill(q.Sink, s.Planned.Topics))
 	}
 	return s.Survey, nil
 }
@@ -154,7 +172,7 @@ func (s *Survey) warn(text string) {
 }
 
 func (s *surveyor) walk(ctx context.Context, until uint64) error {
-	s.Refused = s.lead.Lane.RefusedBetween(s.sink, s.From, until)
+	s.Refused = s.Planned.RefusedIn(s.lead.Lane, s.sink, s.From, until)
 	for b := range destinations.BatchesBetween(s.lead.Lane, s.From, until) {
 		if ctx.Err() != nil {
 			break
@@ -174,8 +192,13 @@ func (s *surveyor) addBatch(ctx context.Context, b record.BatchInfo) error {
 	}
 	selected := s.rules.At(b.ID.Seq)
 	s.warnOfAdoption(&selected, ranges)
+	selects := s.selects()
 	var offsets int64
 	for _, r := range selected.Ranges(ranges) {
+		if !selects(r.Topic) {
+			s.others[r.Topic] = true
+			continue
+		}
 		p := positions.Partition{Topic: r.Topic, Number: r.Partition}
 		offsets += max(r.Last-r.First+1, 1)
 		span := cmp.Or(s.spans[p], sinks.Span(r))
@@ -189,14 +212,15 @@ func (s *surveyor) addBatch(ctx context.Context, b record.BatchInfo) error {
 	if err != nil {
 		return err
 	}
-	s.Retriable += int64(len(retriable))
+	s.Retriable += int64(len(slices.DeleteFunc(retriable, func(id record.RecordID) bool { return !selects(id.Topic) })))
 	return s.addLetters(ctx, b)
 }
 
 // warnOfAdoption names the partitions of which a batch has records that the sink never got from this log.
 func (s *surveyor) warnOfAdoption(selected *selection.Selection, ofBatch []record.Range) {
+	selects := s.selects()
 	for _, r := range ofBatch {
-		if selected.Judge(&record.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.First}) == selection.Adopted {
+		if selects(r.Topic) && selected.Judge(&record.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.First}) == selection.Adopted {
 			p := positions.Partition{Topic: r.Topic, Number: r.Partition}
 			s.warn(fmt.Sprintf("%v will be redelivered only from offset %d, where the sink was adopted.", p, s.adopted.Offsets[p].Next))
 		}
@@ -217,7 +241,13 @@ func (s *surveyor) addLetters(ctx context.Context, b record.BatchInfo) error {
 	if !s.Again.Complete {
 		return nil
 	}
+	selects := s.selects()
 	return s.lead.Term.ReadLetters(ctx, b.ID.Seq, s.sink, func(r *record.Record) error {
+		if !selects(r.Topic) {
+			s.Records--
+			s.others[strings.Clone(r.Topic)] = true
+			return nil
+		}
 		span, has := s.spans[positions.Partition{Topic: r.Topic, Number: r.Partition}]
 		if has && span.First <= r.Offset && r.Offset <= span.Last {
 			return nil
@@ -238,7 +268,14 @@ func (s *surveyor) conclude() {
 	since, whole := lane.Reach()
 	form, _ := lane.Identity()
 	known, _ := lane.Sink(s.sink)
-	s.Oldest = s.From <= max(lane.FirstSeq(), known.Joined)
+	oldest := max(lane.FirstSeq(), known.Joined)
+	if s.isNarrowed() && s.Planned.Got.From > oldest {
+		oldest = s.Planned.Got.From
+		if s.From <= oldest {
+			s.warn("The log has batches from before the sink's start, which a rewind with --topic does not deliver.")
+		}
+	}
+	s.Oldest = s.From <= oldest
 	logHasAll := whole && positions.Adoption(lane) == 0 && known.Joined == 0
 	s.Again.Whole = s.Oldest && logHasAll
 	switch lacksOlder := s.Oldest && !logHasAll; {
@@ -249,6 +286,7 @@ func (s *surveyor) conclude() {
 	}
 	s.Again.Spans = slices.Collect(maps.Values(s.spans))
 	s.noteOrigins(lane, s.rules, s.config)
+	s.Again.Topics = slices.AppendSeq(s.Again.Topics, maps.Keys(s.others))
 }
 
 // noteOrigins says what else the spans could select: other topics, and earlier records at offsets

@@ -27,6 +27,8 @@ type KafkaRange struct {
 	From  time.Time         `json:"from,omitzero"`
 	Start positions.Offsets `json:"start"`
 	Had   positions.Offsets `json:"had"`
+	// OthersStart has the offsets at the same time in the topics that are not redelivered.
+	OthersStart positions.Offsets `json:"othersStart,omitempty"`
 	// Thinned says in a clause why Kafka may lack records within the range, or is "".
 	Thinned string `json:"thinned,omitempty"`
 	// Expires is when Kafka may delete the first record of the range for its age, or zero.
@@ -122,6 +124,7 @@ func (s *kafkaSurveyor) lookAtOrdered(ctx context.Context, from time.Time) (err 
 	})
 	s.planned.From = from
 	s.Kafka.From = from
+	s.Kafka.OthersStart = positions.Offsets{}
 	for p, has := range s.extents {
 		if err := s.lower(p, has); err != nil {
 			return err
@@ -146,6 +149,10 @@ func (s *kafkaSurveyor) lower(p positions.Partition, has receiver.Extent) error 
 		return fmt.Errorf("topic %s is not the topic that sink %s was receiving: it was recreated, or it is in a different cluster. %s", p.Topic, s.sink.Name, first)
 	case has.End < at.Next:
 		return fmt.Errorf("%v ends at offset %d in Kafka, but sink %s is already at offset %d. %s", p, has.End, s.sink.Name, at.Next, first)
+	case !s.selects()(p.Topic):
+		s.planned.Start[p] = at
+		s.Kafka.OthersStart[p] = record.Position{TopicID: at.TopicID, Next: has.AtTime}
+		return nil
 	case at.Next < min(has.AtTime, s.planned.Had[p].Next):
 		s.warn("The sink is already at an earlier position, and a backfill never moves a sink forward.")
 	}
@@ -165,7 +172,7 @@ func (s *kafkaSurveyor) addSpans() {
 	s.Oldest = true
 	s.Again.Whole = true
 	s.Again.Renumbered = true
-	for _, p := range s.planned.Start.Partitions() {
+	for _, p := range s.only(s.planned.Start).Partitions() {
 		has, inKafka := s.extents[p]
 		first, had := max(s.planned.Start[p].Next, has.Oldest), s.planned.Had[p].Next
 		if had > 0 && (first > 0 || !inKafka) {
@@ -186,7 +193,8 @@ func (s *kafkaSurveyor) addSpans() {
 	s.noteOrigins(s.leader.Lane, s.rules, s.leader.Config)
 	gets := s.planned.Gets()
 	mayHaveOlderPosts := s.planned.WithoutPosts && positions.Adoption(s.leader.Lane) > 0
-	if mayHaveOlderPosts || s.Again.Unsure != "" || slices.ContainsFunc(s.Again.Topics, func(topic string) bool { return !gets(topic) }) {
+	isLeftOut := func(topic string) bool { return !gets(topic) && s.selects()(topic) }
+	if mayHaveOlderPosts || s.Again.Unsure != "" || slices.ContainsFunc(s.Again.Topics, isLeftOut) {
 		s.Again.Whole = false
 	}
 }
@@ -203,6 +211,7 @@ func (s *kafkaSurveyor) askRetention(ctx context.Context) (err error) {
 	timestamps := s.feed.Kafka.Timestamps(ctx, first)
 	s.Kafka.Expires = retentions.Expiry(timestamps)
 	s.tombstones = retentions.TombstoneDeadline(s.planned.Start, time.Now(), nil)
+	first = s.only(first) // the other topics lose no rows
 	if s.Kafka.Edge, err = s.feed.Kafka.EdgeOf(ctx, first, retentions); err != nil {
 		return err
 	}

@@ -36,6 +36,12 @@ func (v *vetting) run(ctx context.Context) (err error) {
 	if err := v.checkPresent(ctx); err != nil {
 		return err
 	}
+	if len(sharersOf(v.lanes)) > 0 {
+		v.progress.say("checking that the sink's other topics are not affected")
+	}
+	if err := v.local.checkSharers(ctx, v.command, v.lanes, v.progress.counter()); err != nil {
+		return err
+	}
 	planned := v.report(v.lanes, true)
 	v.progress.say("testing the mapping on %d records", planned.Records)
 	if text := planned.Expiry(time.Now()); text != "" && !v.command.DryRun {
@@ -69,6 +75,8 @@ func (v *vetting) checkPresent(ctx context.Context) error {
 	switch {
 	case err != nil && !errors.Is(err, sinks.ErrAbsent):
 		return object("The destination could not be queried: %v", err)
+	case v.lanes[0].isNarrowed() && (err != nil || found == sinks.RepeatsNoTable):
+		return object("The table or the database is missing, so all topics have to be redelivered. Omit --topic.")
 	case v.command.Accepts(api.RiskEmpty):
 	case err != nil:
 		return object("The database is missing or empty. Check that its disk is mounted. If the database is permanently lost, run %s to fill a new one.", v.command.accepting(api.RiskEmpty))
@@ -131,6 +139,8 @@ func (v *vetting) checkDeletion(ctx context.Context) error {
 		return nil
 	case err != nil:
 		return objection(uncounted(err))
+	case d.takesOthers(v.command, v.lanes) != "":
+		return objection(d.takesOthers(v.command, v.lanes))
 	case d.tooShort():
 		return object("No statement can delete only the rows that will be redelivered, because %s. To start from the oldest record instead, run %s.", d.Empties, v.command.to("oldest"))
 	case d.Unnamed && d.Matches < d.written-v.found.current.expired-d.unspared(v.found) && v.local.mode() == readback.Appends && !v.passedBefore():
@@ -143,7 +153,7 @@ func (v *vetting) checkDeletion(ctx context.Context) error {
 		return nil
 	}
 	if d.Empties != "" && !d.Whole && !d.fromKafka && !d.posted {
-		why = sentences(why, adviceToBackfill(v.Name))
+		why = sentences(why, adviceToBackfill(v.Name, v.command.Topics))
 	}
 	return object("%s To continue anyway and accept that loss, run %s.", why, next)
 }

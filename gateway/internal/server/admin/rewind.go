@@ -35,6 +35,8 @@ func rewindRoutes(node Node) []Route {
 				return nil, invalid(mixedSources)
 			case body.Undo == (body.To != "" || body.From != ""):
 				return nil, invalid(`specify either a position to rewind to ("to" or "from") or "undo"`)
+			case body.Undo && len(body.Topics) > 0:
+				return nil, invalid(`"undo" cancels the whole rewind, and cannot be combined with "topics"`)
 			case !able:
 				return nil, api.ErrNotFound
 			}

@@ -14,6 +14,7 @@ import (
 
 	"forebay/internal/notice"
 	"forebay/internal/record"
+	"forebay/internal/record/provenance"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/datafile"
@@ -222,7 +223,7 @@ func (s *TableSet) Open(ctx context.Context, id sinks.Identity) error {
 		c, err := l.admit(v)
 		held = c.Mark.Next
 		if err == nil {
-			err = l.cleanLedger(v, &c)
+			err = l.cleanLedger(ctx, v, &c)
 		}
 		return c, s.ledger.wrap(err)
 	})
@@ -260,7 +261,7 @@ var errPartlyAppended = sinks.Permanent(errors.New("cannot rewind while only som
 
 // cleanLedger extends the change that opens a lane, so that it removes the properties that no
 // longer apply. An open intent has already been concluded, so any remaining intent is partial.
-func (l *lane) cleanLedger(v *state.View, c *state.Change) error {
+func (l *lane) cleanLedger(ctx context.Context, v *state.View, c *state.Change) error {
 	id := &l.id
 	if !v.HasOwner() {
 		if main := v.Main(); main != nil && main.Summary["total-records"] != "0" {
@@ -286,7 +287,7 @@ func (l *lane) cleanLedger(v *state.View, c *state.Change) error {
 	if id.Redelivers == 0 || !v.HasOwner() {
 		return nil
 	}
-	return c.ExcuseFrom(v, id.Redelivers)
+	return c.ExcuseFrom(v, id.Redelivers, func(topic string) bool { return provenance.IsRedelivered(ctx, topic) })
 }
 
 // Close implements [sinks.Sink].

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/sqlsink/internal/ledger"
 	"forebay/sinks/sqlsink/internal/sqlmodel"
@@ -78,8 +79,8 @@ func selectRows(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, what si
 	for _, name := range slices.Sorted(maps.Keys(definitions)) {
 		again := what.Redelivery
 		if l.Pattern != nil && strings.Contains(l.Target.Table, "{topic}") {
-			again.Topics = slices.Compact(slices.Sorted(slices.Values(topics[name])))
-			again.Spans = slices.DeleteFunc(slices.Clone(again.Spans), func(s sinks.Span) bool { return !slices.Contains(again.Topics, s.Topic) })
+			again.Topics = withNamesakes(topics[name], what.Topics, l.Target.Table)
+			again.Spans = slices.DeleteFunc(slices.Clone(again.Spans), func(s sinks.Span) bool { return !slices.Contains(topics[name], s.Topic) })
 		}
 		if len(again.Spans) > 0 {
 			s := selectIn(l, definitions[name], again)
@@ -88,6 +89,25 @@ func selectRows(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, what si
 		}
 	}
 	return all, nil
+}
+
+// withNamesakes adds to a table's topics those that a pattern may give the same table, although the deletion
+// includes none of their records. The conditions must distinguish their rows too.
+func withNamesakes(own, all []string, pattern string) []string {
+	nameOf := func(logged string) string {
+		if strings.Contains(pattern, "{receiver}") {
+			return logged
+		}
+		_, topic := record.SplitTopic(logged)
+		return topic
+	}
+	topics := slices.Clone(own)
+	for _, other := range all {
+		if slices.ContainsFunc(own, func(topic string) bool { return nameOf(topic) == nameOf(other) }) {
+			topics = append(topics, other)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(topics)))
 }
 
 func tablesOf(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, what sinks.Deletion) (map[string][]string, error) {

@@ -214,7 +214,7 @@ func (s *sink) noteFinding(result *audit.Result) {
 		s.Finding, s.needsSave = &finding{FoundAt: time.Now().UTC()}, true
 		s.logger.Warn("the continuous audit has found that the destination differs from the log; `forebay status` shows the offsets and the repair")
 	}
-	s.Finding.Differences, s.Finding.Repair = differencesOf(result.Differences), result.Repair
+	s.Finding.Differences, s.Finding.Repair, s.Finding.Topics = differencesOf(result.Differences), result.Repair, result.Topics
 }
 
 func (s *sink) clearFinding() {

@@ -98,6 +98,8 @@ type finding struct {
 	FoundAt     time.Time    `json:"foundAt"`
 	Differences []difference `json:"differences"`
 	Repair      []string     `json:"repair,omitempty"`
+	// Topics is that of [audit.Result].
+	Topics []string `json:"topics,omitempty"`
 	// Expired is true once the log has released some of the batches, whose repair then cannot be verified.
 	Expired bool `json:"expired,omitempty"`
 }

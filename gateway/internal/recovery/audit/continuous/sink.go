@@ -15,6 +15,7 @@ import (
 	"forebay/gateway/internal/delivery/positions"
 	"forebay/gateway/internal/recovery/audit"
 	"forebay/internal/api"
+	"forebay/internal/selection"
 )
 
 // sink is the audit of one sink. This file follows its settings and its state in the lanes, plan.go
@@ -244,7 +245,8 @@ func (s *sink) isBackfilled(w *world) bool {
 			return false
 		}
 		maps.Copy(starts, p.Start)
-		isFromOldest = isFromOldest && p.From.IsZero()
+		hasAllTopics := selection.IsWithin(s.Finding.Topics, destinations.RewindOf(lane, s.name).Topics)
+		isFromOldest = isFromOldest && p.From.IsZero() && hasAllTopics
 	}
 	return !slices.ContainsFunc(s.Finding.Differences, func(d difference) bool { return !d.isRepairedBy(starts, isFromOldest) })
 }

@@ -65,16 +65,21 @@ func (c *Change) ReportLoss(ledger *View, name MemberName, lost Loss) {
 	}
 }
 
-// ExcuseFrom records that the lane redelivers the batch from and all later ones. It also removes
-// the losses that this redelivery repairs.
-func (c *Change) ExcuseFrom(ledger *View, from uint64) error {
+// ExcuseFrom records that the lane redelivers some topics in the batch from and all later ones. It
+// also removes the losses that this redelivery repairs.
+func (c *Change) ExcuseFrom(ledger *View, from uint64, isRedelivered func(topic string) bool) error {
 	entries, err := ledger.EntriesOf(c.Lane)
 	var excused []Share
+	isKept := map[string]bool{}
 	for name, e := range entries {
+		if slices.ContainsFunc(e.Topics, func(topic string) bool { return !isRedelivered(topic) }) {
+			isKept[lossKey(c.Lane, name)] = true
+			continue
+		}
 		excused = append(excused, Share{Name: name, Entry: e.ExcusedFrom(from)})
 	}
 	c.RecordShares(excused)
-	isBeyondReach := func(key string) bool { return ledger.lossAt(key).From < from }
+	isBeyondReach := func(key string) bool { return isKept[key] || ledger.lossAt(key).From < from }
 	c.unset(slices.DeleteFunc(ledger.keysWith(lossKey(c.Lane, "")), isBeyondReach)...)
 	return err
 }
