@@ -35,6 +35,7 @@ var allowed = map[string][]string{
 	gateway + "test/recoverytest": {"internal/api"},
 	delivery + "deletions":        {delivery + "positions", delivery + "sinkstate", "internal/api", "replicate"},
 	delivery + "aging":            {gateway + "config", delivery + "sinkbuild", "internal/typed", "sinks"},
+	delivery + "topictables":      {gateway + "config"},
 	delivery + "sinkstate":        {"replicate"},
 	delivery + "upserts":          {delivery + "aging", "internal/readback"},
 	gateway + "node/drain":        {cluster + "forward", "batcher", "internal/api", "replicate"},
@@ -52,7 +53,7 @@ var allowed = map[string][]string{
 		"internal/api", "internal/readback", "replicate",
 	},
 	recovery + "rewind": {
-		delivery + "deletions", delivery + "aging", "receiver", cluster + "forward", delivery + "backfill", gateway + "config", delivery + "destinations", delivery + "logpoint", delivery + "positions",
+		delivery + "deletions", delivery + "aging", delivery + "topictables", "receiver", cluster + "forward", delivery + "backfill", gateway + "config", delivery + "destinations", delivery + "logpoint", delivery + "positions",
 		delivery + "sinkbuild", delivery + "upserts", "internal/api", "internal/readback", "internal/typed", "replicate", "sinks",
 	},
 	setup + "connect":      {gateway + "config", setup + "tomldoc", setup + "topicsample", "internal/typed", "sinks"},
@@ -70,7 +71,7 @@ var allowed = map[string][]string{
 		"internal/api", "replicate", "sinks",
 	},
 	recovery + "audit": {
-		delivery + "deletions", delivery + "aging", gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "positions",
+		delivery + "deletions", delivery + "aging", delivery + "topictables", gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "positions",
 		delivery + "backfill", delivery + "sinkbuild", "internal/api", "internal/readback", "receiver", "replicate", "sinks",
 	},
 	recovery + "audit/continuous": {

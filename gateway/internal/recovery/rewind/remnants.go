@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"forebay/gateway/internal/recovery/rewind/remnant"
@@ -17,8 +19,8 @@ func (l *Local) mayHaveRemnants() bool {
 	return m != nil && (remnant.RulesOf(m).Any() || l.remapped())
 }
 
-// findRemnants reads the tables. fields may be nil.
-func (l *Local) findRemnants(ctx context.Context, fields *remnant.Fields) (remnant.Found, error) {
+// findRemnants reads the tables with the given names, or all tables if only is nil. fields may be nil.
+func (l *Local) findRemnants(ctx context.Context, fields *remnant.Fields, only map[string][]string) (remnant.Found, error) {
 	search := remnant.Search{Mapping: l.Settings.Mapping, Fields: fields, Remapped: l.remapped(), ListsUnset: l.mode() == readback.Replaces}
 	trial, err := l.Built.Repair.Table.Trial(ctx)
 	if err != nil {
@@ -30,7 +32,13 @@ func (l *Local) findRemnants(ctx context.Context, fields *remnant.Fields) (remna
 		return remnant.Found{}, errors.ErrUnsupported
 	}
 	var found remnant.Found
-	err = tables(ctx, func(t *readback.StoredTable) error { return search.In(ctx, t, &found) })
+	names := slices.Collect(maps.Keys(only))
+	err = tables(ctx, func(t *readback.StoredTable) error {
+		if only != nil && !slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, t.Name) }) {
+			return nil
+		}
+		return search.In(ctx, t, &found)
+	})
 	return found, err
 }
 
@@ -46,7 +54,7 @@ func (l *Local) foreseeRemnants(ctx context.Context, fields *remnant.Fields) []s
 		return []string{"The mapping hides fields that an earlier mapping may have stored. Their values remain in everything that the redelivery does not replace, " +
 			`such as older rows, and documents with absent = "keep". Remove them in the destination.`}
 	}
-	found, err := l.findRemnants(ctx, fields)
+	found, err := l.findRemnants(ctx, fields, nil)
 	if err != nil {
 		return []string{uninspected(err)}
 	}
@@ -59,7 +67,7 @@ func (l *Local) foreseeRemnants(ctx context.Context, fields *remnant.Fields) []s
 
 // checkRemnants follows the redelivery, when no node writes with the previous mapping any more. It
 // fails if the tables still have values that the mapping no longer stores. tried may be nil.
-func (r *repair) checkRemnants(ctx context.Context, tried *forecast) (warnings []string, err error) {
+func (r *repair) checkRemnants(ctx context.Context, tried *forecast, isNarrowed bool) (warnings []string, err error) {
 	if !r.local.mayHaveRemnants() {
 		return nil, nil
 	}
@@ -67,8 +75,12 @@ func (r *repair) checkRemnants(ctx context.Context, tried *forecast) (warnings [
 		_, tried, err = r.tryAfresh(ctx, false)
 	}
 	var found remnant.Found
+	var only map[string][]string
+	if err == nil && isNarrowed {
+		only = tried.tables
+	}
 	if err == nil {
-		found, err = r.local.findRemnants(ctx, tried.fields)
+		found, err = r.local.findRemnants(ctx, tried.fields, only)
 	}
 	// A repair of a part of an append-only table makes no claim about the older rows.
 	coversTable := r.local.mode() != readback.Appends || r.command.To == "oldest" || r.command.From == "oldest"

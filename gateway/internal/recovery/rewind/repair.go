@@ -161,17 +161,21 @@ func (r *repair) finish(ctx context.Context, before []Answer, result api.SinkRep
 	for _, l := range after {
 		result.Refused += l.Refused
 	}
+	isNarrowed := len(after[0].Rewind.Topics) > 0
 	if r.command.backfills() { // it stops at each refusal that nobody has accepted
 		result.From = cmp.Or(result.From, r.command.From)
 		result.Next = "forebay audit --sink " + r.Name + " --from-kafka --strict"
-		err = r.settleDeletes(ctx, len(after[0].Rewind.Topics) > 0)
+		err = r.settleDeletes(ctx, isNarrowed)
 	} else {
 		err = r.checkAllTaken(after)
 	}
 	if err != nil {
 		return result, err
 	}
-	warnings, err := r.checkRemnants(ctx, found)
+	if isNarrowed && r.local.mayHaveRemnants() && r.local.remapped() {
+		result.Warnings = append(result.Warnings, "The tables of the other topics were not examined. They keep the rows that an earlier mapping has written, including any fields that are now hidden.")
+	}
+	warnings, err := r.checkRemnants(ctx, found, isNarrowed)
 	result.Warnings = append(result.Warnings, warnings...)
 	return result, err
 }
