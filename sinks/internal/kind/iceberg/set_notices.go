@@ -102,7 +102,16 @@ func (s *TableSet) reviewNotices(ctx context.Context, ledger *state.View, limit 
 // noteLosses keeps one notice for each table that has a loss in any lane.
 func (s *TableSet) noteLosses(ledger *state.View) {
 	var losses []notice.Notice
-	for _, lost := range ledger.LostTables() {
+	lostTables := ledger.LostTables()
+	var topics map[state.MemberName][]string
+	if len(lostTables) > 0 {
+		topics, _ = ledger.MemberTopics() // without them, the advice is to redeliver all topics
+	}
+	for _, lost := range lostTables {
+		var only string
+		if of := topics[lost.Name]; len(of) > 0 && len(topics) > 1 {
+			only = " To leave the other tables unchanged, add --topic " + strings.Join(of, ",") + "."
+		}
 		var batches []string
 		for _, id := range lost.From {
 			batches = append(batches, id.String())
@@ -112,8 +121,8 @@ func (s *TableSet) noteLosses(ledger *state.View) {
 			Code: notice.TableLost, Subject: notice.Subject{Table: table},
 			Message: fmt.Sprintf("table %s was %s, so it may be missing rows from batch %s onward",
 				table, lost.Cause, strings.Join(batches, ",")),
-			Next: fmt.Sprintf("To restore them, rewind the sink at least that far, or backfill it with --from oldest. "+
-				"To accept the loss, unset these properties of table %s: %s", s.ledger.name, strings.Join(lost.Properties, ", ")),
+			Next: fmt.Sprintf("To restore them, rewind the sink at least that far, or backfill it with --from oldest.%s "+
+				"To accept the loss, unset these properties of table %s: %s", only, s.ledger.name, strings.Join(lost.Properties, ", ")),
 		})
 	}
 	s.mu.Lock()

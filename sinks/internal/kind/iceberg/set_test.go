@@ -14,6 +14,7 @@ import (
 	"forebay/internal/readback"
 	"forebay/internal/readback/readbacktest"
 	"forebay/internal/record"
+	"forebay/internal/record/provenance"
 	"forebay/internal/test/icebergrows"
 	"forebay/sinks"
 	"forebay/sinks/internal/kind/iceberg/catalog"
@@ -457,4 +458,27 @@ func TestABadRequestRefusesOnlyTheRecordsOfATableThatWasNeverWritten(t *testing.
 	reject("invalid")
 	refusalsAre(t, l.write(successor, 2, `known {"id":2}`, `invalid {"id":3}`), "1 400")
 	l.topic("known").hasLines("id", "1 2")
+}
+
+func TestARewindOfOneTopicEndsOnlyTheLossOfItsTable(t *testing.T) {
+	t.Parallel()
+	l := newSetLake(newLake(t, ""), datafile.Upsert)
+	s := l.openSet(at(0, 1))
+	l.write(s, 1, `a {"id":1}`, `b {"id":1}`, `c {"id":1}`)
+	rollBackA, rollBackB, rollBackC := l.topic("a").checkpoint(), l.topic("b").checkpoint(), l.topic("c").checkpoint()
+	l.write(s, 2, `a {"id":2}`, `b {"id":2}`, `c {"id":2}`)
+	rollBackA()
+	rollBackB()
+	check(t, s.Watch(t.Context()))
+	mentions(t, noticesOf(s), "add --topic a.")
+
+	s = l.set()
+	check(t, s.Open(provenance.WithRedelivered(t.Context(), func(topic string) bool { return topic == "a" }), resumedAt(2, 2)))
+	l.write(s, 2, `a {"id":2}`)
+	rollBackC()
+	check(t, s.Watch(t.Context()))
+	notices := strings.Join(noticesOf(s), "\n")
+	if strings.Contains(notices, "a was rolled") || !strings.Contains(notices, "b was rolled") || !strings.Contains(notices, "c was rolled") {
+		t.Errorf("the notices are %s", notices)
+	}
 }
