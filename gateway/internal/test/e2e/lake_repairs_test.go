@@ -69,7 +69,7 @@ func repairUpserts(t *testing.T, catalog, suffix string) {
 		r.start(id, n)
 		r.send(0, "3=", "1=1", "2=2", "1=3", "2=")
 		for _, command := range []string{rewind, backfill} {
-			r.dropTable()
+			dropTable(t, r.catalog, r.table)
 			r.says(command+" --apply", 0, "forebay audit")
 			r.has("1=3")
 		}
@@ -161,15 +161,16 @@ func (r *lakeRepair) send(partition int32, records ...string) {
 	}, r.g.show)
 }
 
-func (r *lakeRepair) dropTable() {
-	url := r.catalog + "/v1/namespaces/" + strings.Replace(r.table, ".", "/tables/", 1)
-	request, err := http.NewRequestWithContext(r.t.Context(), http.MethodDelete, url, nil)
-	must(r.t, err)
+func dropTable(t *testing.T, catalog, table string) {
+	t.Helper()
+	url := catalog + "/v1/namespaces/" + strings.Replace(table, ".", "/tables/", 1)
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodDelete, url, nil)
+	must(t, err)
 	response, err := http.DefaultClient.Do(request)
-	must(r.t, err)
+	must(t, err)
 	defer response.Body.Close()
 	if response.StatusCode >= http.StatusMultipleChoices {
-		r.t.Fatalf("dropping the table: %s", response.Status)
+		t.Fatalf("dropping the table: %s", response.Status)
 	}
 }
 

@@ -211,7 +211,7 @@ func (o operator) backfillByHand() {
 
 func (o operator) applyBackfill() (done bool) {
 	advised := find("^`(forebay sinks backfill [^`]*--apply[^`]*)`$", o.advice(" --from-kafka"))
-	line := cmp.Or(advised, "forebay sinks backfill "+o.sink.name()+" --from oldest --apply")
+	line := cmp.Or(advised, "forebay sinks backfill "+o.sink.name()+" --from oldest --apply"+o.ownTopic(o.sink))
 	line = o.follow(line, line)
 	if o.rand.IntN(3) == 0 {
 		o.interrupt(line)

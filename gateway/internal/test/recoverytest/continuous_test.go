@@ -30,7 +30,7 @@ func (s *story) judgeContinuousAudit() {
 	for _, k := range verified {
 		s.t.Log("event: a planted difference in", k.kind)
 		if k.kind.isTable() {
-			s.database.exec("UPDATE " + k.name() + " SET total = total + 1000")
+			s.database.exec("UPDATE " + k.table + " SET total = total + 1000")
 			continue
 		}
 		for _, name := range batchFiles(s.t, s.folder()) {

@@ -58,22 +58,22 @@ func (d database) count(query string) (n int) {
 	return n
 }
 
-func (d database) truncate(table kind) {
+func (d database) truncate(table string) {
 	if d.kind == "sqlite" {
-		d.exec("DELETE FROM " + string(table))
+		d.exec("DELETE FROM " + table)
 	} else {
-		d.exec("TRUNCATE " + string(table))
+		d.exec("TRUNCATE " + table)
 	}
 }
 
-func (d database) rows(table kind) (all []placedRow) {
+func (d database) rows(of kind, table string) (all []placedRow) {
 	found, err := d.db.QueryContext(d.t.Context(), fmt.Sprintf("SELECT id, seq, total, note, coalesce(made, '') FROM %s WHERE id < %d", table, firstForeignID))
 	must(d.t, err)
 	defer found.Close()
 	for found.Next() {
 		var r placedRow
 		must(d.t, found.Scan(&r.ID, &r.Seq, &r.Total, &r.Note, &r.Made))
-		if table == totals {
+		if of == totals {
 			r.Note = "" // it is that of whichever lane came first
 		}
 		all = append(all, r)

@@ -74,7 +74,7 @@ func (s *story) removeRows(k *sink, where string, matches func(placedRow) bool) 
 		}
 	}
 	if k.kind.isTable() {
-		s.database.exec("DELETE FROM " + k.name() + " WHERE " + where)
+		s.database.exec("DELETE FROM " + k.table + " WHERE " + where)
 		return
 	}
 	for _, name := range batchFiles(s.t, s.folder()) {

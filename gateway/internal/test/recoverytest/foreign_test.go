@@ -27,7 +27,7 @@ type foreignData struct {
 // share lets another program write to the table that is about to be repaired.
 func (o operator) share() {
 	k := o.sink
-	table, rows := k.name(), o.settledRows()
+	table, rows := k.table, o.settledRows()
 	switch draw := o.rand.IntN(3); {
 	case draw == 0 || len(rows) == 0:
 		where := fmt.Sprintf(" FROM %s WHERE id >= %d", table, firstForeignID)

@@ -84,7 +84,7 @@ func (o operator) checkUnharmed(before []row) {
 }
 
 func (o operator) fromOldest() string {
-	return "forebay sinks rewind " + o.sink.name() + " --to oldest"
+	return "forebay sinks rewind " + o.sink.name() + " --to oldest" + o.ownTopic(o.sink)
 }
 
 func (o operator) correctWithTypo() {
@@ -104,8 +104,10 @@ func (o operator) correctWithTypo() {
 // attempt runs a repair. If that fails, it must have changed nothing.
 func (o operator) attempt(line string) said {
 	before, stopped := o.rows(o.sink), o.blocked[o.sink.name()]
+	checkTwin := o.guardTwin(o.sink, line)
 	s := o.gateway.types(line)
 	o.settle()
+	checkTwin()
 	o.checkForeignData()
 	o.checkStillGone(o.sink)
 	refused := strings.Contains(s.errs, "nothing was changed") || find("(nothing to (rewind|backfill))", s.errs) != ""
@@ -123,6 +125,7 @@ func (o operator) attempt(line string) said {
 func (o operator) interrupt(line string) {
 	step := pick(o.rand, []string{"rewinding", "deleting", "redelivering"})
 	victim := pick(o.rand, o.gateway.nodes)
+	defer o.guardTwin(o.sink, line)()
 	cmd := o.gateway.command(line)
 	process, progress := subprocess.ForTestPiped(o.t, cmd, &cmd.Stderr)
 	for lines := bufio.NewScanner(progress); lines.Scan(); {
@@ -160,6 +163,9 @@ func (o operator) advice(flags string) string {
 // apply tells whether the repair of a table has succeeded.
 func (o operator) apply() bool {
 	advised := find("^`(forebay sinks rewind [^`]*--apply[^`]*)`$", o.advice(""))
+	if o.sink.hasTwin() && advised != "" && !o.recreated && !strings.Contains(advised, "--topic "+o.topicOf(o.sink)+" --apply") {
+		o.t.Fatal("the audit advises more than a repair of the damaged topic")
+	}
 	line := cmp.Or(advised, o.fromOldest()+" --apply")
 	line = o.follow(line, line)
 	if o.rand.IntN(4) == 0 {
@@ -201,7 +207,7 @@ func (o operator) apply() bool {
 func (o operator) changeValue(refusal string) {
 	id := find(`\(id=(\d+)\)`, refusal)
 	o.sink.tampered = true
-	o.database.exec("UPDATE uniques SET note = 'was " + id + "' WHERE id = " + id)
+	o.database.exec("UPDATE " + o.sink.table + " SET note = 'was " + id + "' WHERE id = " + id)
 }
 
 func (o operator) rewindByHand() bool {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// kind is also the name of the sink and its table.
+// kind is also the name of the sink.
 type kind string
 
 const (
@@ -59,6 +59,8 @@ type sink struct {
 	kind    kind
 	policy  string
 	mistake mistake
+	// pattern is the setting table, and table is what it gives for the sink's main topic.
+	pattern, table string
 	// skipsPoison is true once the operator has filtered the poison records out.
 	skipsPoison bool
 	// backfills sets the key backfill. slow sets a maxRate, so that a mishap meets a backfill.
@@ -97,19 +99,25 @@ func (s *sink) outgrowLog() {
 
 func (s *sink) mapping() string {
 	id, seq, total, when := "int(R.id)", "int(R.seq)", "int(R.total)", "true"
+	spoil := func(expression *string, wrong string) {
+		if s.hasTwin() {
+			wrong = fmt.Sprintf("(topic endsWith '%s' ? %s : %s)", twinSuffix, *expression, wrong)
+		}
+		*expression = wrong
+	}
 	switch s.mistake {
 	case wrongValue:
-		total += " * 100"
+		spoil(&total, total+" * 100")
 	case violation:
-		total += " * 1000000000"
+		spoil(&total, total+" * 1000000000")
 	case typo:
-		total = "int(R.totl + 0)"
+		spoil(&total, "int(R.totl + 0)")
 	case wrongFilter:
-		when = "int(R.seq) % 2 == 0"
+		spoil(&when, "int(R.seq) % 2 == 0")
 	case wrongKey:
-		id += " + 100"
+		spoil(&id, id+" + 100")
 	case wrongVersion:
-		seq += " * 1000"
+		spoil(&seq, seq+" * 1000")
 	}
 	if s.skipsPoison {
 		when += " && int(R.id) != 99"
@@ -127,8 +135,8 @@ func (s *sink) mapping() string {
 }
 
 // tableKeys returns the settings of an SQL sink, besides its database.
-func (k kind) tableKeys() string {
-	keys := fmt.Sprintf("table = %q", k)
+func (k kind) tableKeys(pattern string) string {
+	keys := fmt.Sprintf("table = %q", pattern)
 	switch k {
 	case versioned:
 		return keys + `, mode = "upsert", key = ["id"], version = "seq"`
@@ -140,7 +148,7 @@ func (k kind) tableKeys() string {
 	return keys
 }
 
-func (k kind) createTable() string {
+func (k kind) createTable(name string) string {
 	columns := "id bigint, seq bigint NOT NULL, total bigint NOT NULL CHECK (total < 1000000000), note varchar(40), part bigint, pos bigint, theirs varchar(40), made varchar(40)"
 	if k != inserts {
 		columns += ", PRIMARY KEY (id)"
@@ -148,7 +156,7 @@ func (k kind) createTable() string {
 	if k == uniques {
 		columns += ", UNIQUE (note)"
 	}
-	return fmt.Sprintf("CREATE TABLE %s (%s)", k, columns)
+	return fmt.Sprintf("CREATE TABLE %s (%s)", name, columns)
 }
 
 // model returns the rows that a history should give.

@@ -55,9 +55,11 @@ type source struct {
 }
 
 func newSource(t *testing.T, r *rand.Rand, brokers []string, name string) *source {
-	s := &source{t: t, rand: r, brokers: brokers, plain: name + "-plain", changes: name + "-changes", other: name + "-other", last: map[int]change{}}
+	s := &source{t: t, rand: r, brokers: brokers, plain: name + "_plain", changes: name + "_changes", other: name + "_other", last: map[int]change{}}
 	s.connect()
 	s.createTopic(s.other, groups)
+	s.createTopic(s.plain+twinSuffix, groups)
+	s.createTopic(s.changes+twinSuffix, groups)
 	s.createTopics(1 + r.IntN(2))
 	return s
 }
@@ -113,7 +115,9 @@ func (s *source) work() {
 		c := s.draw()
 		s.last[c.id] = c
 		s.history = append(s.history, c)
-		s.send(c, fmt.Sprint(c.total))
+		s.send(c, fmt.Sprint(c.total), "")
+		c.isOld = false
+		s.send(c, fmt.Sprint(c.total), twinSuffix)
 	}
 }
 
@@ -174,10 +178,11 @@ func (s *source) configure(name, value string) {
 // poison writes a record that every mapping refuses.
 func (s *source) poison() {
 	s.poisons++
-	s.send(change{id: 99, email: "poison", op: "c"}, `"much"`)
+	s.send(change{id: 99, email: "poison", op: "c"}, `"much"`, "")
 }
 
-func (s *source) send(c change, total string) {
+// send appends a suffix to the names of both topics.
+func (s *source) send(c change, total, suffix string) {
 	fields := fmt.Sprintf(`"seq":%d,"id":%d,"total":%s,"made":%q`, c.seq, c.id, total, c.made())
 	if c.op == "u" {
 		c.body = "__debezium_unavailable_value"
@@ -187,10 +192,13 @@ func (s *source) send(c change, total string) {
 		before, after = after, before
 	}
 	event := fmt.Appendf(nil, `{"op":%q,"before":%s,"after":%s,"source":{"connector":"postgresql","table":"users"}}`, c.op, before, after)
-	key, partition := fmt.Appendf(nil, `{"id":%d}`, c.id), int32(c.id%groups%s.partitions)
+	key, partition := fmt.Appendf(nil, `{"id":%d}`, c.id), int32(c.id%groups)
+	if suffix == "" {
+		partition %= int32(s.partitions)
+	}
 	must(s.t, s.client.ProduceSync(s.t.Context(),
-		&kgo.Record{Topic: s.plain, Partition: partition, Key: key, Value: fmt.Appendf(nil, `{%s,"note":%q}`, fields, c.email)},
-		&kgo.Record{Topic: s.changes, Partition: partition, Key: key, Value: event},
+		&kgo.Record{Topic: s.plain + suffix, Partition: partition, Key: key, Value: fmt.Appendf(nil, `{%s,"note":%q}`, fields, c.email)},
+		&kgo.Record{Topic: s.changes + suffix, Partition: partition, Key: key, Value: event},
 	).FirstErr())
 	s.sent += 2
 }

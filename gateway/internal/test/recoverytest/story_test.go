@@ -56,7 +56,7 @@ func newStory(t *testing.T, seed int, on servers) *story {
 	}
 	for range 3 {
 		k := s.drawSink("block", "park", "drop", "sink:dead")
-		if k.kind.isTable() && k.kind != debezium && s.rand.IntN(8) == 0 {
+		if k.kind.isTable() && k.kind != debezium && !k.hasTwin() && s.rand.IntN(4) == 0 {
 			t.Log("it also receives posts")
 			k.takesPosts, s.gateway.takesPosts = true, true
 		}
@@ -68,10 +68,15 @@ func (s *story) drawSink(policies ...string) *sink {
 	k := &sink{kind: s.unused[0], policy: pick(s.rand, policies), erased: map[int]bool{}, removed: map[int]bool{}}
 	k.expires = k.kind != totals && k.kind != requests && s.rand.IntN(3) == 0
 	s.unused = s.unused[1:]
-	if k.kind.isTable() {
-		s.database.exec(k.kind.createTable())
-	}
 	s.t.Logf("sink %s with the policy %s, in %d lanes, expires=%t", k.kind, k.policy, s.gateway.lanes, k.expires)
+	k.table, k.pattern = k.name(), k.name()
+	if k.kind.isTable() && s.rand.IntN(2) == 0 {
+		s.addTwin(k)
+		s.database.exec(k.kind.createTable(k.twinTable()))
+	}
+	if k.kind.isTable() {
+		s.database.exec(k.kind.createTable(k.table))
+	}
 	s.sinks = append(s.sinks, k)
 	return k
 }
@@ -83,15 +88,15 @@ func (s *story) folder() string { return filepath.Join(s.dir, "files") }
 // settings returns the receiver and the sinks, with the files in a folder.
 func (s *story) settings(folder string) string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "receiver.kafka = { brokers = %q, topics = [%q, %q, %q], group = %[2]q, sessionTimeout = '6s', metadataRefresh = '200ms' }\n",
-		s.source.brokers, s.source.plain, s.source.changes, s.source.other)
+	fmt.Fprintf(&text, "receiver.kafka = { brokers = %q, topics = [%q, %q, %q, %q, %q], group = %[2]q, sessionTimeout = '6s', metadataRefresh = '200ms' }\n",
+		s.source.brokers, s.source.plain, s.source.changes, s.source.other, s.source.plain+twinSuffix, s.source.changes+twinSuffix)
 	for _, name := range []string{"dead", "witness"} {
 		fmt.Fprintf(&text, "sinks.%s.file = { dir = %q, shared = true }\n", name, filepath.Join(s.dir, name))
 	}
 	for _, k := range s.sinks {
-		topics := strconv.Quote(s.source.plain)
-		if k.kind == debezium {
-			topics = strconv.Quote(s.source.changes)
+		topics := strconv.Quote(s.topicOf(k))
+		if k.hasTwin() {
+			topics += ", " + strconv.Quote(s.topicOf(k)+twinSuffix)
 		}
 		if k.takesPosts {
 			topics += ", " + strconv.Quote(postedTopic)
@@ -112,7 +117,7 @@ func (s *story) settings(folder string) string {
 		case requests:
 			fmt.Fprintf(&text, "http.url = %q\n", s.url)
 		default:
-			fmt.Fprintf(&text, "%s = { %s, %s }\n", s.database.kind, s.database.keys, k.kind.tableKeys())
+			fmt.Fprintf(&text, "%s = { %s, %s }\n", s.database.kind, s.database.keys, k.kind.tableKeys(k.pattern))
 		}
 	}
 	return text.String()
@@ -186,7 +191,7 @@ func (s *story) allRows(k *sink) []placedRow {
 	case requests:
 		return s.service.rows()
 	}
-	return s.database.rows(k.kind)
+	return s.database.rows(k.kind, k.table)
 }
 
 func (s *story) run() {
@@ -198,6 +203,7 @@ func (s *story) run() {
 		s.poison, s.addPartition, s.makeTopicsAnew, s.kill, s.loseDisks, s.expire, s.addSink, s.detach,
 		s.beQuiet, s.beQuiet, s.fallBehind, s.fallBehind, s.compact, s.addPartitionAndBackfill,
 		s.erase, s.erase, s.erase, s.eraseAndRepair, s.eraseAndRepair, s.removeExpired, s.removeExpired,
+		s.repairOneTopic, s.repairOneTopic, s.repairOneTopic, s.repairOneTopic,
 	}
 	for ; s.drawn < events; s.drawn++ {
 		if k := pick(s.rand, s.sinks); !k.givenUp {
@@ -227,7 +233,7 @@ func (s *story) breakMapping(k *sink) {
 func (s *story) truncate(k *sink) {
 	if k.kind.isTable() {
 		s.t.Log("event: TRUNCATE", k.kind)
-		s.database.truncate(k.kind)
+		s.database.truncate(k.table)
 		k.damaged, k.tampered = true, true
 		k.beyondLog = k.olderThanLog
 	}
@@ -344,6 +350,7 @@ func (s *story) isRight(k *sink) bool { return slices.Equal(s.rows(k), s.model(k
 func (s *story) judge(k *sink) {
 	s.t.Helper()
 	s.checkStillGone(k)
+	s.judgeTwin(k)
 	if !s.isRight(k) && !k.givenUp && !k.damaged {
 		s.t.Fatalf("%s has\n%v, want\n%v", k.kind, s.rows(k), s.model(k))
 	}
