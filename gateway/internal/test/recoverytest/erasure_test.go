@@ -87,6 +87,20 @@ func (s *story) removeRows(k *sink, where string, matches func(placedRow) bool) 
 	}
 }
 
+// recreateExpiredRows follows a repair, which does not restore the rows of expired records. An update would
+// need such a row, so the user's next change creates it again.
+func (s *story) recreateExpiredRows(k *sink) {
+	if k.kind != debezium || !k.expires {
+		return
+	}
+	for id, last := range s.source.last {
+		if last.isOld {
+			last.op = "d"
+			s.source.last[id] = last
+		}
+	}
+}
+
 // checkStillGone applies to every sink, even to one that is damaged or was given up.
 func (s *story) checkStillGone(k *sink) {
 	s.t.Helper()

@@ -56,6 +56,7 @@ func (s *story) repair(k *sink) {
 		o.goOn()
 	}
 	k.damaged = false
+	s.recreateExpiredRows(k)
 	s.t.Logf("outcome: %s done=%t right=%t", k.kind, done, s.isRight(k))
 	s.judge(k)
 	o.checkUnharmed(before)
@@ -163,7 +164,7 @@ func (o operator) advice(flags string) string {
 // apply tells whether the repair of a table has succeeded.
 func (o operator) apply() bool {
 	advised := find("^`(forebay sinks rewind [^`]*--apply[^`]*)`$", o.advice(""))
-	if o.sink.hasTwin() && advised != "" && !o.recreated && !strings.Contains(advised, "--topic "+o.topicOf(o.sink)+" --apply") {
+	if o.sink.hasSoundTwin() && advised != "" && !o.recreated && !strings.Contains(advised, "--topic "+o.topicOf(o.sink)+" --apply") {
 		o.t.Fatal("the audit advises more than a repair of the damaged topic")
 	}
 	line := cmp.Or(advised, o.fromOldest()+" --apply")
@@ -179,13 +180,15 @@ func (o operator) apply() bool {
 		if !o.sink.olderThanLog && !split {
 			next = cmp.Or(next, find("(?:rewrite all rows of the range|does not produce the row's key|no DELETE can spare).*`([^`]+)`", s.errs))
 		}
+		// Without a column for the topic, the audit lists a wrong key in one of several tables only as unverified.
+		isUnforeseen := o.sink.hasTwin() && strings.Contains(s.errs, "does not produce the row's key")
 		switch {
 		case s.code == 0 && !strings.Contains(s.out, "--with-refused"):
 			return true
 		case s.code == 0, strings.Contains(s.errs, "add --with-refused"):
 			line += " --with-refused"
 		case next == "" && o.withdraw():
-		case line == advised && o.sink.foreign == nil && strings.Contains(s.errs, "The DELETE matches"):
+		case line == advised && o.sink.foreign == nil && !isUnforeseen && strings.Contains(s.errs, "The DELETE matches"):
 			o.t.Fatal("the audit has advised a repair that is refused")
 		case strings.Contains(s.errs, "Change that value"):
 			o.changeValue(s.errs)

@@ -85,6 +85,8 @@ type sink struct {
 	hasAccepted bool
 	// wasBackfilled is true once an operator has repaired the sink from Kafka.
 	wasBackfilled bool
+	// lacksHistory is true once the operator has accepted, in an adoption, that all of its tables lack records.
+	lacksHistory bool
 	// givenUp is true if the advice has not led to the right data, for a good reason.
 	givenUp bool
 }
@@ -124,6 +126,9 @@ func (s *sink) mapping() string {
 	}
 	column := func(name, value string) string { return fmt.Sprintf("{ name = %q, value = %q }, ", name, value) }
 	columns := column("total", total) + column("part", "partition") + column("pos", "offset")
+	if strings.Contains(s.pattern, "lower(topic)") { // a DELETE cannot tell from the name which topics a table has
+		columns += column("source", "topic")
+	}
 	if s.kind == debezium {
 		return strings.ReplaceAll(fmt.Sprintf(`{ unwrap = "debezium", when = %q, columns = [%s] }`, when, columns), "R.", "row.")
 	}
@@ -149,7 +154,7 @@ func (k kind) tableKeys(pattern string) string {
 }
 
 func (k kind) createTable(name string) string {
-	columns := "id bigint, seq bigint NOT NULL, total bigint NOT NULL CHECK (total < 1000000000), note varchar(40), part bigint, pos bigint, theirs varchar(40), made varchar(40)"
+	columns := "id bigint, seq bigint NOT NULL, total bigint NOT NULL CHECK (total < 1000000000), note varchar(40), part bigint, pos bigint, source varchar(40), theirs varchar(40), made varchar(40)"
 	if k != inserts {
 		columns += ", PRIMARY KEY (id)"
 	}

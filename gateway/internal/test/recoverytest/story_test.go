@@ -337,7 +337,7 @@ func (s *story) loseDisks(*sink) {
 		isUnchecked := s.reorders(k) && strings.Contains(last.out+last.errs, "If sink "+k.name()+" was backfilling")
 		k.tampered = k.tampered || isUnchecked
 		if (k.slow && (givesUp || isUnchecked)) || strings.Contains(last.out+last.errs, "Sink "+k.name()+" has not received these offsets") {
-			k.damaged = true
+			k.damaged, k.lacksHistory = true, true
 		}
 		k.outgrowLog()
 	}

@@ -28,12 +28,13 @@ func (s *story) topicOf(k *sink) string {
 	return s.source.plain
 }
 
-func (k *sink) hasTwin() bool     { return k.pattern != k.table }
-func (k *sink) twinTable() string { return k.table + twinSuffix }
+func (k *sink) hasTwin() bool      { return k.pattern != k.table }
+func (k *sink) hasSoundTwin() bool { return k.hasTwin() && !k.lacksHistory }
+func (k *sink) twinTable() string  { return k.table + twinSuffix }
 
 // ownTopic returns the flag that limits a repair to the sink's main topic, in half of the repairs that allow it.
 func (s *story) ownTopic(k *sink) string {
-	if !k.hasTwin() || s.rand.IntN(2) == 0 {
+	if !k.hasSoundTwin() || s.rand.IntN(2) == 0 {
 		return ""
 	}
 	return " --topic " + s.topicOf(k)
@@ -42,7 +43,7 @@ func (s *story) ownTopic(k *sink) string {
 // judgeTwin applies to every sink that has received all its records, even to a damaged one.
 func (s *story) judgeTwin(k *sink) {
 	s.t.Helper()
-	if !k.hasTwin() || s.blocked[k.name()] {
+	if !k.hasSoundTwin() || s.blocked[k.name()] {
 		return
 	}
 	var rows []row
@@ -75,7 +76,7 @@ func (s *story) guardTwin(k *sink, line string) (check func()) {
 
 // repairOneTopic damages one table of a sound sink, and lets a mishap meet the slow redelivery of its topic.
 func (s *story) repairOneTopic(*sink) {
-	i := slices.IndexFunc(s.sinks, func(k *sink) bool { return k.hasTwin() && !k.givenUp && s.isSound(k) })
+	i := slices.IndexFunc(s.sinks, func(k *sink) bool { return k.hasSoundTwin() && !k.givenUp && s.isSound(k) })
 	isDisturbed := s.poisoned || s.moved || s.recreated || s.thinned
 	if i < 0 || isDisturbed {
 		return
@@ -105,5 +106,6 @@ func (s *story) repairOneTopic(*sink) {
 	pick(s.rand, []func(*sink){s.kill, s.loseDisks, s.loseDisks})(k)
 	k.slow = false
 	s.reload(k)
+	s.recreateExpiredRows(k)
 	s.judge(k)
 }
