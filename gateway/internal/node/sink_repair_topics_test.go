@@ -247,6 +247,22 @@ func TestADatabaseThatIsRestoredAroundARewindOfOneTopic(t *testing.T) {
 	}
 }
 
+// The audit would otherwise expect the new topic's records in batches that have omitted them.
+func TestATopicThatIsAddedDuringARewindOfOneTopicStartsAfterIt(t *testing.T) {
+	t.Parallel()
+	w := newTwoTables(t, "[sinks.rows]", "[sinks.rows]\ntopics = ['clicks', 'views']").start()
+	w.stopMidway()
+	w.node.stop()
+	w.sinks = strings.Replace(w.sinks, "topics = ['clicks', 'views']", "", 1)
+	w.node = w.up()
+	lane, _ := w.node.view()
+	known, _ := lane.Sink("rows")
+	routes := destinations.RoutesOf(lane, "rows", nil)
+	if routes.At(known.Cursor) == nil || routes.At(lane.LastSeq()+1) != nil {
+		t.Error("the sink must receive all topics only after the batches that are redelivered")
+	}
+}
+
 // Version 0.6 would redeliver all topics, but holds a sink whose value is no JSON.
 func TestVersion06CannotReadARewindOfOneTopicUntilItHasFinished(t *testing.T) {
 	t.Parallel()

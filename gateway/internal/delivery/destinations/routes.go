@@ -115,7 +115,8 @@ func (cl *claimer) route(ctx context.Context, name string) ([]batcher.Route, err
 	if open.Records > 0 {
 		next++
 	}
-	routes := reroute(known, cl.topics(name), cl.firstRouted(name), sink.Cursor, next)
+	undelivered := max(sink.Cursor, cl.narrowingAt(name, sink.Cursor).Until) // earlier batches omit a new topic
+	routes := reroute(known, cl.topics(name), cl.firstRouted(name), undelivered, next)
 	now, err := json.Marshal(routes)
 	if err != nil {
 		return nil, err
