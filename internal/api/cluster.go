@@ -63,6 +63,9 @@ type Member struct {
 	Lanes       []MemberLane `json:"lanes"`
 }
 
+// MemberWell is the state of a member that is reachable and votes in all lanes.
+const MemberWell = "well"
+
 // State describes the member's health in one or two words.
 func (m Member) State() string {
 	switch {
@@ -75,7 +78,7 @@ func (m Member) State() string {
 	case m.Votes() < len(m.Lanes) || len(m.Lanes) == 0:
 		return "catching up"
 	}
-	return "well"
+	return MemberWell
 }
 
 // Roles of a replica in its lane.

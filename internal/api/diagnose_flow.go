@@ -265,5 +265,14 @@ func ShortBatch(name string) string {
 	if err != nil {
 		return name
 	}
-	return fmt.Sprintf("%d-%d", id.Lane, id.Seq)
+	return record.ShortBatch(id)
+}
+
+// ShortBatches applies [ShortBatch] to a list of batch IDs that are separated by commas.
+func ShortBatches(list string) string {
+	ids := strings.Split(list, ",")
+	for i, id := range ids {
+		ids[i] = ShortBatch(id)
+	}
+	return strings.Join(ids, ",")
 }

@@ -84,12 +84,21 @@ type BatchID struct {
 	Seq  uint64
 }
 
-// String returns the form used in file names, ledgers, the API and the page.
+// String returns the padded form, which sorts as text. File names, ledgers, JSON, piped tables and the
+// process log use it, while a message for people uses [ShortBatch].
 func (id BatchID) String() string {
 	if id.Seq == 0 {
 		return ""
 	}
 	return fmt.Sprintf("%d-%020d", id.Lane, id.Seq)
+}
+
+// ShortBatch returns a batch ID without leading zeros, such as "0-42", and "" for the zero value.
+func ShortBatch(id BatchID) string {
+	if id.Seq == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d-%d", id.Lane, id.Seq)
 }
 
 // ParseBatchID reads what String writes; the digits may be unpadded.
@@ -98,7 +107,7 @@ func ParseBatchID(s string) (BatchID, error) {
 	l, err1 := strconv.ParseUint(lane, 10, 32)
 	q, err2 := strconv.ParseUint(seq, 10, 64)
 	if !ok || err1 != nil || err2 != nil || q == 0 {
-		return BatchID{}, fmt.Errorf("invalid batch ID %q: expected <lane>-<sequence>, such as 0-00000000000000000042", s)
+		return BatchID{}, fmt.Errorf("invalid batch ID %q: expected <lane>-<sequence>, such as 0-42", s)
 	}
 	return BatchID{Lane: uint32(l), Seq: q}, nil
 }

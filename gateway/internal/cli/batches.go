@@ -87,7 +87,7 @@ func batchTable(t *terminal.Table, batches []api.Batch) {
 		g.Columns = slices.Insert(g.Columns, letterColumn, terminal.Column{Title: "LETTERS"})
 	}
 	for _, b := range batches {
-		cells := []any{display.BatchCell(b.ID), display.TimeCell(t.Screen, &b.CutAt), b.Records, display.Bytes(b.Bytes)}
+		cells := []any{display.BatchCell(t.Screen, b.ID), display.TimeCell(t.Screen, &b.CutAt), b.Records, display.Bytes(b.Bytes)}
 		if len(b.Sinks) == 0 {
 			g.Row(cells...)
 		}

@@ -45,7 +45,7 @@ rolling restart.`,
 			if err != nil {
 				return err
 			}
-			return r.output.write(p.out, cluster, func(t *terminal.Table) { peersTable(t, cluster) })
+			return r.output.writeOn(p.out, p.reportScreen(c), cluster, func(t *terminal.Table) { peersTable(t, cluster) })
 		},
 	}
 	r.register(p, c)
@@ -80,7 +80,11 @@ func peersTable(t *terminal.Table, c api.Cluster) {
 		if m.Since != nil {
 			since = m.Since.UTC().Format("2006-01-02T15:04:05Z")
 		}
-		t.Row(m.Node, m.Address, m.State(), since, m.Release, clock, strings.Join(leads, " "), behind)
+		state := m.State()
+		if state == api.MemberWell {
+			state = display.Wording(t.Screen, state, "healthy")
+		}
+		t.Row(m.Node, m.Address, state, since, m.Release, clock, strings.Join(leads, " "), behind)
 	}
 	t.Line("")
 	t.Row("LANE", "LEADER", "PREFERRED", "VOTES", "CATCHING UP")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"forebay/gateway/internal/inspect/display"
 	"forebay/internal/base/hint"
 	"forebay/internal/base/terminal"
 )
@@ -85,8 +86,5 @@ var (
 )
 
 func (c rewordedCell) on(screen terminal.Screen) string {
-	if screen.Terminal {
-		return c.terminal
-	}
-	return c.piped
+	return display.Wording(screen, c.piped, c.terminal)
 }

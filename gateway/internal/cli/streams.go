@@ -84,3 +84,11 @@ func (p *program) screenOf(c *cobra.Command) terminal.Screen {
 	s.Expand = p.hintContext(c).Complete
 	return s
 }
+
+// reportScreen is the screen that a report must fit. A pipe's lines are never wrapped.
+func (p *program) reportScreen(c *cobra.Command) terminal.Screen {
+	if on := p.screenOf(c); on.Terminal {
+		return on
+	}
+	return terminal.Screen{}
+}

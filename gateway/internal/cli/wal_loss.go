@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"forebay/gateway/internal/recovery/waltool"
+	"forebay/internal/api"
 	"forebay/internal/base/terminal"
 	"forebay/internal/record"
 )
@@ -48,7 +49,7 @@ func lossTable(t *terminal.Table, r *waltool.Loss) {
 		case len(b.Lacked) > 0:
 			what = fmt.Sprintf("will be removed; not delivered to %s", strings.Join(b.Lacked, ", "))
 		}
-		t.Line("batch %s (%d records) %s%s", b.ID, b.Records, what, rangesText(b.Ranges))
+		t.Line("batch %s (%d records) %s%s", api.ShortBatch(b.ID), b.Records, what, rangesText(b.Ranges))
 	}
 	for _, run := range r.Partitions {
 		t.Line("%s", rereadText(run))
@@ -57,7 +58,7 @@ func lossTable(t *terminal.Table, r *waltool.Loss) {
 		t.Line("records that Kafka no longer has will be lost; `forebay gaps list` shows them once the node is running")
 	}
 	if r.VoidFrom != "" {
-		t.Line("abandoned, and never reused: %s", waltool.BatchesText(r.VoidFrom, r.VoidTo))
+		t.Line("abandoned, and never reused: %s", waltool.BatchesText(api.ShortBatch(r.VoidFrom), api.ShortBatch(r.VoidTo)))
 	}
 	for _, s := range r.Sinks {
 		if s.Detached {
@@ -65,7 +66,7 @@ func lossTable(t *terminal.Table, r *waltool.Loss) {
 				"if it is paused after the node starts, run `forebay sinks resume %[1]s`", s.Name)
 			continue
 		}
-		text := fmt.Sprintf("sink %s will resume at batch %s", s.Name, s.Next)
+		text := fmt.Sprintf("sink %s will resume at batch %s", s.Name, api.ShortBatch(s.Next))
 		if s.Again != "" {
 			text += fmt.Sprintf("; it has already received %s, whose records will be delivered AGAIN under later batch numbers", s.Again)
 		}
@@ -112,7 +113,7 @@ func historyLine(t *terminal.Table, r *waltool.Loss) {
 		last, n, records = b.ID, n+1, records+b.Records
 	}
 	if n > 0 {
-		t.Line("%d batches (%d records), %s to %s, will be removed; every sink has already received them", n, records, first, last)
+		t.Line("%d batches (%d records), %s to %s, will be removed; every sink has already received them", n, records, api.ShortBatch(first), api.ShortBatch(last))
 	}
 }
 

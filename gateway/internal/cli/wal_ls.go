@@ -41,11 +41,11 @@ computed from the newest snapshot and the entries after it.
   # List the batches of every lane
   forebay wal ls -c forebay.toml --lane all --batches`,
 		Args: exactly(),
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(c *cobra.Command, _ []string) error {
 			if entries {
 				return at.each(p, func(lane *waltool.Lane, number *uint32) error { return p.listEntries(lane.Reader, output, number) })
 			}
-			return p.walList(&at, list, output)
+			return p.walList(&at, list, output, p.reportScreen(c))
 		},
 	}
 	at.takesAll = true
@@ -63,7 +63,7 @@ type laneListing struct {
 	*waltool.Listing
 }
 
-func (p *program) walList(at *place, list waltool.ListOptions, output output) error {
+func (p *program) walList(at *place, list waltool.ListOptions, output output, on terminal.Screen) error {
 	var lanes []laneListing
 	err := at.each(p, func(lane *waltool.Lane, number *uint32) error {
 		l, err := waltool.List(lane, list)
@@ -80,9 +80,9 @@ func (p *program) walList(at *place, list waltool.ListOptions, output output) er
 	case len(lanes) == 0:
 		return err
 	case !at.all:
-		return errors.Join(err, output.write(p.out, lanes[0].Listing, func(t *terminal.Table) { listingTable(t, lanes[0].Listing) }))
+		return errors.Join(err, output.writeOn(p.out, on, lanes[0].Listing, func(t *terminal.Table) { listingTable(t, lanes[0].Listing) }))
 	}
-	return errors.Join(err, output.write(p.out, map[string][]laneListing{"lanes": lanes}, func(t *terminal.Table) {
+	return errors.Join(err, output.writeOn(p.out, on, map[string][]laneListing{"lanes": lanes}, func(t *terminal.Table) {
 		for i, l := range lanes {
 			if i > 0 {
 				t.Line("")
@@ -111,8 +111,8 @@ func listingTable(t *terminal.Table, l *waltool.Listing) {
 	}
 	t.Line("%d segments, %s, synced up to entry %d", len(l.Segments), display.Bytes(l.Bytes), l.Synced)
 	if s := l.State; s != nil {
-		t.Line("log %s of gateway %s; applied up to entry %d, term %d; floor: entry %d", s.LogID, s.Gateway,
-			s.Applied, s.Term, s.Floor)
+		t.Line("log %s of gateway %s; applied up to entry %d, term %d; %s entry %d", s.LogID, s.Gateway,
+			s.Applied, s.Term, display.Wording(t.Screen, "floor:", "still needed from"), s.Floor)
 		if s.FirstBatch > s.LastBatch {
 			t.Line("no batches retained (the last was %d); %d records not yet in a batch; %d parked", s.LastBatch, s.OpenRecords, s.Parked)
 		} else {
@@ -124,7 +124,7 @@ func listingTable(t *terminal.Table, l *waltool.Listing) {
 				t.Line("sink %s is detached, and receives its records directly from Kafka", k.Name)
 				continue
 			}
-			t.Line("sink %s needs batch %s next", k.Name, k.Next)
+			t.Line("sink %s needs batch %s next", k.Name, display.Batch(t.Screen, k.Next))
 		}
 	} else {
 		t.Line("cannot determine the log's state: %s", l.Unknown)
@@ -133,7 +133,7 @@ func listingTable(t *terminal.Table, l *waltool.Listing) {
 		t.Line("")
 		t.Row("BATCH", "CUT AT", "RECORDS", "BYTES", "ENTRIES")
 		for _, b := range l.Batches {
-			t.Row(b.ID, display.Time(&b.CutAt), b.Records, b.Bytes, waltool.RunText(b.FirstIndex, b.LastIndex))
+			t.Row(display.Batch(t.Screen, b.ID), display.Time(&b.CutAt), b.Records, b.Bytes, waltool.RunText(b.FirstIndex, b.LastIndex))
 		}
 	}
 	if len(l.Kinds) > 0 {

@@ -206,7 +206,7 @@ func TestASinkDroppedFromTheConfigurationHoldsTheLog(t *testing.T) {
 		words string
 	}{
 		{"none", at, api.ErrNotFound, `unknown sink "none" (sinks recorded in the log: files, old)`},
-		{"old", batchID(at.Seq + 1), api.ErrConflict, "is at batch " + stands},
+		{"old", batchID(at.Seq + 1), api.ErrConflict, "is at batch " + api.ShortBatch(stands)},
 		{"old", record.BatchID{Lane: 3, Seq: at.Seq}, api.ErrNotFound, "lane 3 does not exist"},
 	} {
 		if err := r.RemoveSink(t.Context(), c.name, c.from, false); !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.words) {

@@ -121,7 +121,8 @@ func (c *Client) RemoveSinkFromLanes(ctx context.Context, name string, from []re
 	for _, id := range from {
 		if err := c.RemoveSink(ctx, name, id, acceptRepeats); err != nil {
 			if len(gone) > 0 {
-				err = fmt.Errorf("the sink was removed in some lanes (at batches %s) before this error occurred: %w; repeat the command to remove it from the remaining lanes", strings.Join(gone, ","), err)
+				err = fmt.Errorf("the sink was removed in some lanes (at batches %s) before this error occurred: %w; repeat the command to remove it from the remaining lanes",
+					api.ShortBatches(strings.Join(gone, ",")), err)
 			}
 			return "", err
 		}

@@ -49,9 +49,21 @@ func TimeCell(screen terminal.Screen, at *time.Time) terminal.Brief {
 	return terminal.Brief{Full: full, Short: at.UTC().Format("2006-01-02")}
 }
 
-// BatchCell returns a table cell for the name of a batch. The short form has no leading zeros.
-func BatchCell(name string) terminal.Brief {
-	return terminal.Brief{Full: name, Short: api.ShortBatch(name)}
+// Batch formats a batch ID for a table. A terminal shows it without leading zeros, while a pipe receives
+// the padded form.
+func Batch(screen terminal.Screen, id string) string { return Wording(screen, id, api.ShortBatch(id)) }
+
+// BatchCell is like [Batch], for a grid. The short form never has leading zeros.
+func BatchCell(screen terminal.Screen, id string) terminal.Brief {
+	return terminal.Brief{Full: Batch(screen, id), Short: api.ShortBatch(id)}
+}
+
+// Wording chooses between the released text of a table, which scripts may match, and the text for people.
+func Wording(screen terminal.Screen, piped, onTerminal string) string {
+	if screen.Terminal {
+		return onTerminal
+	}
+	return piped
 }
 
 // Offset formats an offset, a lag or a partition number. A negative value is unknown.

@@ -22,10 +22,10 @@ func laneLines(t *terminal.Table, node string, lane api.Lane, repeatProblems boo
 		t.Wrapped("closed on "+node+": ", lane.Closed)
 	}
 	t.Wrapped("intake   ", intakeText(lane.Intake))
-	t.Wrapped("log      ", fmt.Sprintf("%s, entries %d to %d, floor %d",
-		display.Bytes(lane.Log.Bytes), lane.Log.First, lane.Log.Last, lane.Log.Floor))
+	t.Wrapped("log      ", fmt.Sprintf("%s, entries %d to %d, %s %d", display.Bytes(lane.Log.Bytes),
+		lane.Log.First, lane.Log.Last, display.Wording(t.Screen, "floor", "still needed from entry"), lane.Log.Floor))
 	t.Wrapped("batches  ", fmt.Sprintf("last cut %s, %d active",
-		cmp.Or(lane.Batches.LastCut, "none yet"), lane.Batches.Active))
+		cmp.Or(display.Batch(t.Screen, lane.Batches.LastCut), "none yet"), lane.Batches.Active))
 }
 
 // lanesTable shows the leader, the ingestion rate and the backlog of each lane, and their totals.
@@ -35,7 +35,7 @@ func lanesTable(t *terminal.Table, node string, lanes []api.Lane, repeatProblems
 		{Title: "LEADER"},
 		{Title: "RECORDS/S"},
 		{Title: "BYTES/S", Drop: 2},
-		{Title: "HELD BY", Drop: 5},
+		{Title: heldByTitle(t.Screen), Drop: 5},
 		{Title: "LAG"},
 		{Title: "LOG", Drop: 4},
 		{Title: "LAST CUT", Drop: 3},
@@ -45,7 +45,7 @@ func lanesTable(t *terminal.Table, node string, lanes []api.Lane, repeatProblems
 	for _, l := range lanes {
 		leader := cmp.Or(l.Leader, "none")
 		if l.Preferred != "" && l.Preferred != l.Leader {
-			leader += " for " + l.Preferred
+			leader += display.Wording(t.Screen, " for "+l.Preferred, " ("+l.Preferred+" preferred)")
 		}
 		g.Row(l.Lane, leader, fmt.Sprintf("%.0f", l.Intake.RecordsPerSecond),
 			display.Bytes(int64(l.Intake.BytesPerSecond)), heldByCell(l.Intake.HeldBy), lagText(l),
@@ -83,6 +83,10 @@ func intakeText(in api.Intake) string {
 		limit += ", limited by " + in.HeldBy
 	}
 	return fmt.Sprintf("%.0f records/s, %s/s, %s", in.RecordsPerSecond, display.Bytes(int64(in.BytesPerSecond)), limit)
+}
+
+func heldByTitle(screen terminal.Screen) string {
+	return display.Wording(screen, "HELD BY", "LIMITED BY")
 }
 
 // heldByCell returns the cell that says what is limiting ingestion.

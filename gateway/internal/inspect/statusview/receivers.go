@@ -45,7 +45,7 @@ func receiversTable(t *terminal.Table, lanes []api.Lane) {
 		{Title: "RECORDS/S"},
 		{Title: "BYTES/S", Drop: 2},
 		{Title: "LIMIT", Drop: 3},
-		{Title: "HELD BY", Drop: 4},
+		{Title: heldByTitle(t.Screen), Drop: 4},
 	}}
 	for _, r := range sums {
 		state := "working"

@@ -52,7 +52,7 @@ func SinksTable(t *terminal.Table, lanes []api.Lane, allErrors bool) {
 	}
 	last := ""
 	for _, s := range entries {
-		cursor := display.BatchCell(s.Cursor)
+		cursor := display.BatchCell(t.Screen, s.Cursor)
 		if len(lanes) > 1 {
 			cursor.Full = cursor.Short
 		}

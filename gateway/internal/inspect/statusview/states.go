@@ -14,6 +14,7 @@ var terminalStates = strings.NewReplacer(
 	"waits for resume", "waiting to be resumed",
 	"waits for the log", "waiting for the log",
 	"holds the log", "batches retained",
+	", held", ", limited",
 	"in trouble", "has a problem",
 )
 

@@ -10,6 +10,7 @@ import (
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/internal/api"
+	"forebay/internal/record"
 	"forebay/replicate"
 	"forebay/replicate/state"
 )
@@ -149,7 +150,7 @@ func (local parkedLane) awaitRedrivable(ctx context.Context, l *replicate.Lane, 
 			why = fmt.Sprintf("parked record %s belongs to sink %q, which is detached from the log; try again after its backfill has finished", local.ParkedID(id), p.Sink)
 		case errors.Is(err, state.ErrUnderWay):
 			why = fmt.Sprintf("parked record %s belongs to batch %s, which sink %q is still delivering; try again when `forebay sinks list` shows a later batch",
-				local.ParkedID(id), p.Batch, p.Sink)
+				local.ParkedID(id), record.ShortBatch(p.Batch), p.Sink)
 		default:
 			why = fmt.Sprintf("parked record %s belongs to sink %q, which has been removed; configure a sink with that name, or discard the record", local.ParkedID(id), p.Sink)
 		}

@@ -97,7 +97,7 @@ func (local sinkLane) removeSink(ctx context.Context, r sinkRemoval) (none struc
 	from := record.BatchID{Lane: local.Number, Seq: r.From}
 	if state.Cursor != from.Seq {
 		return none, forward.Refuse(api.ErrConflict, "sink %q is at batch %s, not %s, so removing it would abandon different batches from the ones that you specified",
-			r.Name, record.BatchID{Lane: local.Number, Seq: state.Cursor}, from)
+			r.Name, record.ShortBatch(record.BatchID{Lane: local.Number, Seq: state.Cursor}), record.ShortBatch(from))
 	}
 	if destinations.ModeOf(lane, state) == destinations.Rewound && !r.AcceptRepeats {
 		return none, forward.Refuse(api.ErrConflict, "sink %q has been rewound, so a later sink with the same destination would duplicate the rows that remain there. "+

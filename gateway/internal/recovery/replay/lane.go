@@ -102,7 +102,7 @@ func (l *lane) continueAt(mark destinations.Mark) error {
 	case mark.Next > 0:
 		since, _ := l.view.Reach()
 		return l.overtaken(&logpoint.ReleasedError{
-			Wanted: "batch " + l.id(mark.Next).String(), Oldest: l.id(l.span.first), Since: time.UnixMilli(since),
+			Wanted: "batch " + record.ShortBatch(l.id(mark.Next)), Oldest: l.id(l.span.first), Since: time.UnixMilli(since),
 		})
 	case l.span.released != nil: // no run has opened this lane, and its start is gone
 		return l.overtaken(l.span.released)
@@ -129,7 +129,7 @@ func (l *lane) run(ctx context.Context, turns chan struct{}, began time.Time) er
 		})
 		<-turns
 		if err != nil {
-			return fmt.Errorf("batch %v: %w", l.id(seq), err)
+			return fmt.Errorf("batch %v: %w", record.ShortBatch(l.id(seq)), err)
 		}
 		seq, l.held = last, last+1
 		if records, rate := j.add(got), j.settings().MaxRate; rate > 0 && v.After(seq) < l.span.end {

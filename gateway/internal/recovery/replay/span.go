@@ -135,7 +135,7 @@ func (s *Span) findEnd(v *waltool.View, to logpoint.Point) (err error) {
 		s.end = last + 1
 		if last > v.Committed() {
 			return fmt.Errorf("batch %v is not known to be committed: specify an earlier batch, or use end if the node is stopped",
-				record.BatchID{Lane: s.Lane, Seq: last})
+				record.ShortBatch(record.BatchID{Lane: s.Lane, Seq: last}))
 		}
 	} else if s.end > v.LastSeq() {
 		s.end = v.Committed() + 1

@@ -78,7 +78,7 @@ func entriesOf(st *state.State, batch string, lane uint32) (from, to uint64, err
 		layout, ok := st.Layout(seq)
 		if !ok {
 			id, _ := st.Identity()
-			return 0, 0, fmt.Errorf("batch %s is not in the log: %s", batchID(id, seq), keptText(st))
+			return 0, 0, fmt.Errorf("batch %s is not in the log: %s", shortID(id, seq), keptText(st))
 		}
 		low, high := layout.Bounds()
 		from, to = min(from, low), max(to, high)

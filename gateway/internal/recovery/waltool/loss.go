@@ -113,7 +113,7 @@ func (p *repairPlan) loss(at time.Time) *Loss {
 			had = 0 // its numbers are those of chunks
 		}
 		if p.last < p.end && had > whole+1 {
-			s.Again = BatchesText(batchID(id, whole+1), batchID(id, had-1))
+			s.Again = BatchesText(shortID(id, whole+1), shortID(id, had-1))
 		}
 		r.Sinks = append(r.Sinks, s)
 	}

@@ -114,7 +114,7 @@ func (rr *recordReader) batches(ctx context.Context, lane *Lane) error {
 	if rr.what.MustBeKept {
 		for _, seq := range []uint64{rr.what.FirstBatch, rr.what.LastBatch} {
 			if _, ok := v.Layout(seq); !ok {
-				return fmt.Errorf("batch %s is not in the log: %s", batchID(v.Form, seq), keptText(v.State))
+				return fmt.Errorf("batch %s is not in the log: %s", shortID(v.Form, seq), keptText(v.State))
 			}
 		}
 	}
@@ -126,7 +126,7 @@ func (rr *recordReader) batches(ctx context.Context, lane *Lane) error {
 			continue
 		}
 		if err := rr.batch(ctx, reader, info.ID); err != nil {
-			return fmt.Errorf("batch %s: %w", info.ID, err)
+			return fmt.Errorf("batch %s: %w", record.ShortBatch(info.ID), err)
 		}
 	}
 	return nil

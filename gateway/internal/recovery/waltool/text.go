@@ -59,6 +59,11 @@ func batchID(id state.Form, seq uint64) string {
 	return record.BatchID{Lane: id.Lane, Seq: seq}.String()
 }
 
+// shortID is batchID for a message.
+func shortID(id state.Form, seq uint64) string {
+	return record.ShortBatch(record.BatchID{Lane: id.Lane, Seq: seq})
+}
+
 func keptText(st *state.State) string {
 	if st.FirstSeq() > st.LastSeq() {
 		return fmt.Sprintf("the log contains no batches, and the last batch was %d", st.LastSeq())

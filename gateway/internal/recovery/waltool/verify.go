@@ -190,7 +190,7 @@ func (v *Verification) batches(lane *Lane, blocks blockNotes) {
 				what += " or will read its records from Kafka"
 			}
 		}
-		v.Damage = append(v.Damage, fmt.Sprintf("batch %s: %s", info.ID, what))
+		v.Damage = append(v.Damage, fmt.Sprintf("batch %s: %s", record.ShortBatch(info.ID), what))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"forebay/internal/api"
 	"forebay/internal/test/await"
 )
 
@@ -41,7 +42,7 @@ func TestASinkIsRemoved(t *testing.T) {
 		t.Errorf("the sink that was taken out is shown as %+v", sink)
 	}
 	if _, errs, code := g.command("sinks", "remove", "old", "--gives-up-from",
-		"0-00000000000000000001"); code != 1 || !strings.Contains(errs, stood) {
+		"0-00000000000000000001"); code != 1 || !strings.Contains(errs, "batch "+api.ShortBatch(stood)) {
 		t.Errorf("removed from a batch that nobody looked at: exit code %d, %s", code, errs)
 	}
 	if out, errs, code := g.command("sinks", "remove", "old", "--gives-up-from", stood); code != 0 {
