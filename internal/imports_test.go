@@ -71,6 +71,7 @@ var allowed = map[string][]string{
 		"internal/api", "replicate", "sinks",
 	},
 	recovery + "audit": {
+		"internal/storage/datadir",
 		delivery + "deletions", delivery + "aging", delivery + "topictables", gateway + "config", delivery + "destinations", delivery + "logpoint", recovery + "waltool", delivery + "positions",
 		delivery + "backfill", delivery + "sinkbuild", "internal/api", "internal/readback", "receiver", "replicate", "sinks",
 	},

@@ -60,7 +60,8 @@ incorrect records, for example after a crash or a repair. The expected values
 are computed with the current mapping.
 
 An audit changes no data. Run it on the machine of any node, as a user who can
-read the data directory. The node can be running or stopped.
+read the data directory. The node can be running or stopped. If it is still
+starting, the audit waits for it for up to 30 seconds.
 
 With --from-kafka, the audit compares Kafka directly with the destinations, as
 far back as Kafka retains records. Use this to verify a backfill, or the records
@@ -153,6 +154,9 @@ func (p *program) audit(c *cobra.Command, f *auditFlags) error {
 		if _, ok := file.Sinks[name]; !ok {
 			return usageError{fmt.Errorf("--sink must be one of the sinks in %s: %s", f.path, strings.Join(slices.Sorted(maps.Keys(file.Sinks)), ", "))}
 		}
+	}
+	if err := audit.AwaitStart(c.Context(), file, f.sink, func(text string) { fmt.Fprintln(p.err, text) }); err != nil {
+		return err
 	}
 	if f.source.dsn != "" {
 		return p.auditSource(c, f, file)

@@ -72,6 +72,18 @@ func lockHolder(f *os.File) string {
 	return strings.TrimSpace(string(holder[:n]))
 }
 
+// HeldSince returns the time at which the process that has a data directory locked it.
+func HeldSince(path string) (since time.Time, isHeld bool) {
+	if Holder(path) == "" {
+		return since, false
+	}
+	info, err := os.Stat(filepath.Join(path, "lock")) // the holder writes the file only once
+	if err != nil {
+		return since, false
+	}
+	return info.ModTime(), true
+}
+
 // Holder names the process that has a data directory, "" when none has.
 func Holder(path string) string {
 	f, err := os.Open(filepath.Join(path, "lock"))

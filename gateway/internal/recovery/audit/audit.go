@@ -9,7 +9,7 @@
 //
 // [FindMissing] lists the records whose rows are missing, so that an operator can accept their deletion.
 //
-// An audit changes nothing, takes no locks and sends no requests to any node. Its memory use grows
+// An audit changes nothing, holds no locks and sends no requests to any node. Its memory use grows
 // with the number of partitions and batches, but hardly with the number of records, because those
 // are sorted in a temporary file. DESIGN.md explains the rules behind the verdicts and the reasons
 // for them.

@@ -29,7 +29,7 @@ func OpenViews(dataDir string) ([]*View, error) {
 			return nil, inLane(err, k)
 		}
 		if _, formed := v.Identity(); !formed {
-			return nil, fmt.Errorf("the log in %s has not been initialized: specify the data directory of a node that has run before", v.lane.Dir)
+			return nil, fmt.Errorf("%w in %s, because the lane has not been initialized: specify the data directory of a node that has run before", ErrNoLog, v.lane.Dir)
 		}
 		if v.Form.Lane != k {
 			return nil, fmt.Errorf("%s contains the log of a different lane (lane %d)", v.lane.Dir, v.Form.Lane)
@@ -171,9 +171,9 @@ func (r *BatchReader) layout(seq uint64) (state.Layout, error) {
 	case kept:
 		return layout, nil
 	case seq > r.view.LastSeq():
-		return layout, fmt.Errorf("batch %s has not been cut", batchID(r.view.Form, seq))
+		return layout, fmt.Errorf("batch %s has not been cut", shortID(r.view.Form, seq))
 	}
-	return layout, fmt.Errorf("cannot read batch %s: %w", batchID(r.view.Form, seq), record.ErrReleased)
+	return layout, fmt.Errorf("cannot read batch %s: %w", shortID(r.view.Form, seq), record.ErrReleased)
 }
 
 func (r *BatchReader) fetcher(ctx context.Context) state.Fetch {

@@ -75,9 +75,12 @@ func OpenLane(dir string) (*Lane, error) {
 	return &Lane{Dir: dir, Reader: reader}, nil
 }
 
+// ErrNoLog means that a lane has not been created or initialized.
+var ErrNoLog = errors.New("no log found")
+
 func noLog(dir string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("no log found in %s: specify the data directory of a node that has run before, and a lane that the node hosts", dir)
+		return fmt.Errorf("%w in %s: specify the data directory of a node that has run before, and a lane that the node hosts", ErrNoLog, dir)
 	}
 	return byHand(err)
 }
