@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"forebay/gateway/internal/inspect/display"
@@ -48,7 +49,9 @@ func sinkActions(s preflight.SinkPlan) (actions phrases) {
 	}
 	actions.add("NEW: %s", preflight.List(s.NewTopics))
 	actions.add("leaves out %s", nameList(s.Omitted))
-	actions.add("masks %s", nameList(s.Masked))
+	isHashed := func(field string) bool { return slices.Contains(s.Hashed, field) }
+	actions.add("masks %s", nameList(slices.DeleteFunc(slices.Clone(s.Masked), isHashed)))
+	actions.add("hashes %s", nameList(s.Hashed))
 	if len(s.Tables) == 0 {
 		actions.add("writes to %s", s.Destination)
 	}

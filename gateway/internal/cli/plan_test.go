@@ -31,3 +31,16 @@ func TestThePlanOfManyTablesFitsAScreen(t *testing.T) {
 		}
 	}
 }
+
+func TestThePlanDistinguishesMaskedFromHashedFields(t *testing.T) {
+	t.Parallel()
+	d := newHarness(t)
+	d.produce(0, `{"id": 1, "ssn": "1", "email": "a@b"}`)
+	d.configure(fmt.Sprintf(`[sinks.users]
+sqlite = { path = %q, table = "users" }
+mapping = { fields = "json", mask = { ssn = "***" }, hash = ["email"], hashKey = "0123456789abcdef0123456789abcdef" }
+`, d.path("out.db")))
+	if out, errs, _ := d.command("validate --connect -c " + d.path("forebay.toml")); !strings.Contains(out, "masks ssn; hashes email\n") {
+		t.Errorf("%s%s", out, errs)
+	}
+}

@@ -75,9 +75,10 @@ type SinkPlan struct {
 	// Sampled is the number of records on which the plan is based.
 	Sampled int `json:"sampled"`
 	// Omitted lists the fields that the mapping or the file format leaves out. Masked lists those whose
-	// values the mapping replaces or hashes.
+	// values the mapping replaces or hashes, and Hashed those of them that it hashes.
 	Omitted []string `json:"omitted,omitempty"`
 	Masked  []string `json:"masked,omitempty"`
+	Hashed  []string `json:"hashed,omitempty"`
 	// Tables has the tables or indexes. SamplePath is the path of a file, relative to Destination.
 	Tables     []TablePlan `json:"tables,omitempty"`
 	SamplePath string      `json:"samplePath,omitempty"`

@@ -83,6 +83,7 @@ func (s sinkCheck) fillPlan(ctx context.Context, sample sample, plan *preflight.
 	plan.Destination = sink.Destination()
 	if m := s.file.Sinks[s.name].Mapping; m != nil {
 		plan.Masked = slices.Concat(slices.Sorted(maps.Keys(m.Mask)), m.Hash)
+		plan.Hashed = m.Hash
 		if plan.Omitted, err = mapping.OmittedFields(ctx, *m, sample.records); err != nil {
 			return err
 		}
