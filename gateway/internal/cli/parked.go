@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -38,6 +37,7 @@ func (p *program) parkedListCommand() *cobra.Command {
 	var (
 		f                 listFlags
 		several, redacted bool
+		screen            terminal.Screen
 	)
 	list := longList[api.Parked]{
 		name: "parked", each: (*apiclient.Client).EachParked, lane: func(q api.Parked) uint32 { return q.Lane },
@@ -50,7 +50,7 @@ func (p *program) parkedListCommand() *cobra.Command {
 					id = api.Place{Lane: q.Lane, At: q.ID}.String()
 				}
 				redacted = redacted || record.IsRedacted(q.Reason)
-				rows = append(rows, []any{id, q.Sink, q.Batch, q.Topic, q.Partition, q.Offset, q.Bytes, display.Time(&q.At), q.Reason})
+				rows = append(rows, []any{id, q.Sink, display.Batch(screen, q.Batch), q.Topic, q.Partition, q.Offset, q.Bytes, display.Time(&q.At), q.Reason})
 			}
 			return rows
 		},
@@ -71,6 +71,7 @@ are redacted unless you provide the token, for example in FOREBAY_TOKEN.`,
   forebay parked list --lane 1 --limit 50`,
 		Args: exactly(),
 		RunE: func(c *cobra.Command, _ []string) error {
+			screen = p.screenOf(c)
 			err := list.print(c.Context(), p.out, &f)
 			if redacted {
 				fmt.Fprintln(p.err, record.Redacted+" marks redacted record contents. To see them, set FOREBAY_TOKEN to the value of node.token.")
@@ -142,66 +143,31 @@ func recordTable(t *terminal.Table, r api.Record) {
 type parkedFlags struct {
 	lane laneFlag
 	all  bool
-	sink string
+	// sinks has the names and patterns of --sink.
+	sinks []string
 }
 
 func (f *parkedFlags) register(c *cobra.Command) {
 	c.Flags().Var(&f.lane, "lane", "`LANE` to use for IDs that do not include one; with --all, select only this lane")
 	c.Flags().BoolVar(&f.all, "all", false, "select all records that are currently parked")
-	c.Flags().StringVar(&f.sink, "sink", "", "with --all, select only the records of the sink with this `NAME`")
+	c.Flags().StringSliceVar(&f.sinks, "sink", nil, "with --all, select only the records of the sinks with this `NAME` or pattern; can be repeated")
 }
 
 func (f *parkedFlags) checkArgs(c *cobra.Command, args []string) error {
-	if f.all == (len(args) > 0) || (f.sink != "" && !f.all) {
+	if f.all == (len(args) > 0) || (len(f.sinks) > 0 && !f.all) {
 		return wrongArguments(c, "either the IDs of parked records, or --all with an optional --sink")
 	}
-	return nil
+	return checkSinkWords(f.sinks)
 }
 
-func (p *program) parkedDiscardCommand() *cobra.Command {
-	var (
-		r remote
-		f parkedFlags
-	)
-	c := &cobra.Command{
-		Use:   "discard ID... | --all",
-		Short: "Permanently discard parked records",
-		Long: `Discards parked records that you do not want to retry. This cannot be undone. To
-deliver the records instead, use "forebay parked redrive".
+func (f *parkedFlags) selectsManySinks() bool { return len(f.sinks) > 0 && !isOneSink(f.sinks) }
 
-Specify the IDs that "forebay parked list" shows, or use --all for every record
-that is currently parked. You can restrict --all with --sink and --lane.`,
-		Example: `  # Discard two records
-  forebay parked discard 7 8
-
-  # Discard all parked records of one sink
-  forebay parked discard --all --sink orders`,
-		Args: f.checkArgs,
-		RunE: func(c *cobra.Command, args []string) error {
-			if f.sink == "" && c.Flags().Changed("sink") { // an unset variable must not select all sinks
-				return usageError{wrongArguments(c, "a sink name after --sink")}
-			}
-			if f.all {
-				done, err := r.client().DiscardAllParked(c.Context(), f.lane.selected(), f.sink)
-				if err != nil {
-					return err
-				}
-				return r.done(p.out, done, "parked records discarded: %d in total", done.Count)
-			}
-			ids, err := parkedIDs(args, &f.lane)
-			if err != nil {
-				return err
-			}
-			discarded, err := r.client().DiscardParkedInLanes(c.Context(), ids)
-			if err != nil {
-				return err
-			}
-			return r.done(p.out, map[string]any{"discarded": discarded}, "parked records discarded: %s", strings.Join(args, ", "))
-		},
+// onlySink returns the name of the only selected sink, or "".
+func (f *parkedFlags) onlySink() string {
+	if isOneSink(f.sinks) {
+		return f.sinks[0]
 	}
-	r.register(p, c)
-	f.register(c)
-	return c
+	return ""
 }
 
 // parkedIDs reads IDs as the list shows them: "7", or "2-7" with a lane. An ID without a lane

@@ -19,7 +19,7 @@ func (p *program) sinksCommand() *cobra.Command {
 		Short: "List, pause, resume, repair and remove sinks",
 		Long: `A sink is a named output that delivers the log's batches to a destination, such
 as a table, a directory or a bucket. These commands inspect and control
-individual sinks. To add or change a sink, edit the configuration file and run
+sinks. To add or change a sink, edit the configuration file and run
 "forebay config reload".
 
 To deliver records to a sink again, use rewind if the log still has them, or
@@ -32,7 +32,10 @@ the log, use detach.`,
   forebay sinks pause orders
 
   # Resume it afterwards
-  forebay sinks resume orders`,
+  forebay sinks resume orders
+
+  # Pause all sinks whose names start with shop_
+  forebay sinks pause 'shop_*'`,
 	}
 	return group(c,
 		p.sinksListCommand(),
@@ -90,32 +93,6 @@ nothing.`,
 	return c
 }
 
-func (p *program) sinkPauseCommand() *cobra.Command {
-	var r remote
-	c := &cobra.Command{
-		Use:   "pause NAME",
-		Short: "Pause delivery to a sink",
-		Long: `Stops delivering batches to a sink once the current attempt has finished, for
-example during maintenance on its destination. Ingestion and the other sinks
-continue. Use "forebay sinks resume" to resume delivery.
-
-The log keeps every batch that the paused sink has not received, so a long pause
-can fill the log, which pauses ingestion. To avoid that, use
-"forebay sinks detach" instead.`,
-		Example: `  # Pause the sink orders
-  forebay sinks pause orders`,
-		Args: exactly("NAME"),
-		RunE: func(c *cobra.Command, args []string) error {
-			if err := r.client().PauseSink(c.Context(), args[0], true); err != nil {
-				return err
-			}
-			return r.done(p.out, map[string]any{"sink": args[0], "paused": true}, "sink %s paused", args[0])
-		},
-	}
-	r.register(p, c)
-	return c
-}
-
 func (p *program) sinkRemoveCommand() *cobra.Command {
 	var (
 		r             remote
@@ -156,7 +133,8 @@ are several lanes, specify the cursor in each lane.`,
 			if err != nil {
 				return err
 			}
-			return r.done(p.out, map[string]any{"sink": args[0], "givesUpFrom": gone}, "sink %s removed; it will not receive the batches from %s onward", args[0], gone)
+			return r.done(p.out, map[string]any{"sink": args[0], "givesUpFrom": gone},
+				"sink %s removed; it will not receive the batches from %s onward", args[0], api.ShortBatches(gone))
 		},
 	}
 	r.register(p, c)

@@ -13,9 +13,9 @@ import (
 func (p *program) sinkBackfillCommand() *cobra.Command {
 	var f rewindFlags
 	c := &cobra.Command{
-		Use:   "backfill NAME --from oldest|TIME",
-		Short: "Redeliver records to one sink directly from Kafka",
-		Long: `Redelivers records to one sink directly from Kafka. A backfill works like a
+		Use:   "backfill NAME... --from oldest|TIME",
+		Short: "Redeliver records to one or more sinks directly from Kafka",
+		Long: `Redelivers records to a sink directly from Kafka. A backfill works like a
 rewind, but can reach records that are older than the log. The sink switches
 back to the log once it has caught up. Other sinks are not interrupted.
 
@@ -31,6 +31,8 @@ be redelivered and the SQL statement that deletes their rows. Run that
 statement, correct the mapping, and resume the sink. Until you resume it, you
 can cancel the backfill with "forebay sinks rewind NAME --undo".
 
+` + manyRewindsHelp + `
+
 TIME is an RFC 3339 time, a date, or a duration before now such as 3d. It is
 compared with the timestamps of the records.`,
 		Example: `  # Check whether the last three days can be repaired
@@ -38,7 +40,7 @@ compared with the timestamps of the records.`,
 
   # Refill a table with everything that Kafka still has
   forebay sinks backfill orders --from oldest --apply`,
-		Args: exactly("NAME"),
+		Args: sinkArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			if f.order.From == "" {
 				return usageError{errors.New("--from is required: specify oldest or a time")}
@@ -46,7 +48,7 @@ compared with the timestamps of the records.`,
 			if _, err := config.ParseBackfill(f.order.From, time.Now()); err != nil {
 				return usageError{fmt.Errorf("--from: %w", err)}
 			}
-			return p.rewindSink(c, &f, args[0])
+			return p.rewind(c, &f, args)
 		},
 	}
 	f.register(p, c)

@@ -14,12 +14,14 @@ import (
 var predatesResumePreview = regexp.MustCompile(`^0\.[0-5]\.`)
 
 // preview implements `sinks resume --dry-run` for one sink.
-func (o resumeOrder) preview(ctx context.Context, sink string) (api.ResumePreview, error) {
+func (o resumeOrder) preview(ctx context.Context, sink string, _ func(string)) (api.ResumePreview, error) {
+	if err := o.checkSelection(sink); err != nil {
+		return api.ResumePreview{}, err
+	}
 	preview, err := o.client.PreviewResume(ctx, sink, o.accepts)
 	if response, ok := errors.AsType[*apiclient.AnswerError](err); ok && response.Status == http.StatusNotFound {
 		return preview, explainMissingPreview(ctx, o.client, err)
 	}
-	o.warn(preview.Warnings)
 	return preview, err
 }
 

@@ -58,7 +58,7 @@ func TestResumeContinuesAfterASinkThatFails(t *testing.T) {
 	d.awaitSinks("idle", 2, "rows", "z")
 	d.order("sinks pause z")
 	out, errs, code := d.command("sinks resume none z other -o json")
-	var report resumeReport[resumedSink]
+	var report sinkResults[resumedSink]
 	d.must(json.Unmarshal([]byte(out), &report))
 	if code != exitFailure || len(report.Sinks) != 1 || len(report.Failed) != 2 || !strings.HasSuffix(errs, "failed for 2 of 3 sinks: none, other\n") {
 		t.Errorf("exit code %d: %s%s", code, out, errs)

@@ -12,11 +12,17 @@ import (
 	"forebay/internal/base/terminal"
 )
 
+// manyRewindsHelp is part of the help of a rewind and of a backfill.
+const manyRewindsHelp = `You can specify several names or patterns. The command then checks all of those
+sinks before it changes any, and changes nothing if one fails, unless you add
+--partial.
+` + patternHelp
+
 // rewindFlags are those that a rewind and a backfill share.
 type rewindFlags struct {
-	remote     remote
-	order      api.RewindOrder
-	apply, all bool
+	remote              remote
+	order               api.RewindOrder
+	apply, all, partial bool
 }
 
 func (f *rewindFlags) register(p *program, c *cobra.Command) {
@@ -25,6 +31,7 @@ func (f *rewindFlags) register(p *program, c *cobra.Command) {
 	c.Flags().BoolVar(&f.apply, "apply", false, "perform the whole repair of an SQL table or Iceberg upsert: test the mapping, rewind, delete and resume")
 	c.Flags().StringSliceVar(&f.order.Topics, "topic", nil, "redeliver only this `TOPIC`, and leave the rows of the others unchanged; can be repeated")
 	c.Flags().BoolVar(&f.all, "all", false, "print every partition, warning and SQL statement, even on a terminal")
+	c.Flags().BoolVar(&f.partial, "partial", false, "with several sinks, change those that pass their checks even if others fail")
 	c.Flags().Var(&f.order.Accept, "accept", "proceed despite these `REASONS`, which a refusal names, separated by commas")
 	c.Flags().BoolVar(&f.order.AcceptMissing, "accept-missing", false, "accept all of those reasons, even if rows, values or records are lost")
 	c.Flags().BoolVar(&f.order.AcceptRefusals, "accept-refusals", false, "proceed even if the mapping refuses records that were previously delivered")
@@ -34,8 +41,8 @@ func (p *program) sinkRewindCommand() *cobra.Command {
 	var f rewindFlags
 	order := &f.order
 	c := &cobra.Command{
-		Use:   "rewind NAME --to oldest|TIME|BATCHES",
-		Short: "Redeliver batches from the log to one sink",
+		Use:   "rewind NAME... --to oldest|TIME|BATCHES",
+		Short: "Redeliver batches from the log to one or more sinks",
 		Long: `Pauses a sink and moves its cursor back, so that batches in the log are
 delivered again with the current mapping. Use it after an incorrect mapping, or
 to refill a table. Other sinks are not interrupted. For records that are older
@@ -53,6 +60,8 @@ for a table, the SQL statement that deletes their rows. Run that statement,
 correct the mapping, and resume the sink. Until you resume it, you can cancel
 the rewind with --undo.
 
+` + manyRewindsHelp + `
+
 On a terminal, the report is shortened to one screen, and SQL that does not fit
 is omitted. Use --all or a pipe to get the full report.
 
@@ -65,9 +74,12 @@ used a mapping, run "forebay config history".`,
   # Repair a table, starting at the first batches of an incorrect mapping
   forebay sinks rewind orders --to 0-42,1-40 --apply
 
+  # Preview the repair of all sinks whose names start with shop_
+  forebay sinks rewind 'shop_*' --to 90m --apply --dry-run
+
   # Cancel a rewind that has not been resumed
   forebay sinks rewind orders --undo`,
-		Args: exactly("NAME"),
+		Args: sinkArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			if order.Undo == (order.To != "") {
 				return usageError{errors.New("specify exactly one of --to oldest, --to TIME, --to BATCHES or --undo")}
@@ -79,7 +91,7 @@ used a mapping, run "forebay config history".`,
 			if order.Undo && (f.apply || order.WithRefused || acceptsAny) {
 				return usageError{errors.New("--undo cannot be used with --apply, --with-refused, --accept, --accept-missing or --accept-refusals")}
 			}
-			return p.rewindSink(c, &f, args[0])
+			return p.rewind(c, &f, args)
 		},
 	}
 	f.register(p, c)
@@ -89,15 +101,22 @@ used a mapping, run "forebay config history".`,
 	return c
 }
 
-func (p *program) rewindSink(c *cobra.Command, f *rewindFlags, name string) error {
-	if f.apply {
-		return p.repairSink(c, f, name)
+func (p *program) rewind(c *cobra.Command, f *rewindFlags, words []string) error {
+	switch {
+	case !isOneSink(words):
+		return p.rewindSinks(c, f, words)
+	case f.apply:
+		return p.repairSink(c, f, words[0])
 	}
+	return p.rewindSink(c, f, words[0])
+}
+
+func (p *program) rewindSink(c *cobra.Command, f *rewindFlags, name string) error {
 	done, err := f.remote.client().RewindSink(c.Context(), name, f.order)
 	if err != nil {
 		return err
 	}
-	on, report := p.rewindScreen(c), &rewindReport{SinkRewound: done, order: f.order}
+	on, report := p.reportScreen(c), &rewindReport{SinkRewound: done, order: f.order}
 	if !f.all {
 		report.fit(on, report.rewoundLines)
 	}
@@ -109,18 +128,10 @@ func (p *program) repairSink(c *cobra.Command, f *rewindFlags, name string) erro
 	if err != nil {
 		return err
 	}
-	on, report := p.rewindScreen(c), &rewindReport{SinkRewound: done.SinkRewound, order: f.order}
+	on, report := p.reportScreen(c), &rewindReport{SinkRewound: done.SinkRewound, order: f.order}
 	fill := func(t *terminal.Table) { report.repairedLines(t, done.Deleted) }
 	if !f.all {
 		report.fit(on, fill)
 	}
 	return f.remote.output.writeOn(p.out, on, done, fill)
-}
-
-// rewindScreen is the screen that a report must fit. A pipe's lines are never wrapped.
-func (p *program) rewindScreen(c *cobra.Command) terminal.Screen {
-	if on := p.screenOf(c); on.Terminal {
-		return on
-	}
-	return terminal.Screen{}
 }

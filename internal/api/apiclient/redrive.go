@@ -54,37 +54,46 @@ func (c *Client) redrivesOf(ctx context.Context, s ParkedSelection) (requests []
 type RedriveOptions struct {
 	// DryRun and KeepUnverified are as in [api.Redrive].
 	DryRun, KeepUnverified bool
-	// Confirm is required unless one of those is set. It is called before anything changes if some
-	// records cannot be verified, and cancels the redrive by returning an error. count is 0 if the node
-	// is too old to count the records.
-	Confirm func(count int, why string) error
 }
 
-// RedriveParkedInLanes redrives the selected records, one lane after the other, and adds up the
-// answers. After an error, the lower lanes are done.
-func (c *Client) RedriveParkedInLanes(ctx context.Context, s ParkedSelection, o RedriveOptions) (sum api.Redriven, err error) {
+// RedrivePlan is a redrive that has not changed anything yet.
+type RedrivePlan struct {
+	client   *Client
+	requests []api.Redrive
+	preview  redrivePreview
+}
+
+// PlanRedrive prepares the redrive of the selected records. If the node rejects the redrive in a lane,
+// [RedrivePlan.Run] reports that when it reaches the lane.
+func (c *Client) PlanRedrive(ctx context.Context, s ParkedSelection, o RedriveOptions) (*RedrivePlan, error) {
 	requests, err := c.redrivesOf(ctx, s)
 	if err != nil {
-		return sum, err
+		return nil, err
 	}
 	for i := range requests {
 		requests[i].DryRun, requests[i].KeepUnverified = o.DryRun, o.KeepUnverified
 	}
-	var preview redrivePreview
+	plan := &RedrivePlan{client: c, requests: requests}
 	if !o.DryRun && !o.KeepUnverified {
-		if preview = c.previewRedrives(ctx, requests); preview.WhyUnverified != "" {
-			if err := o.Confirm(preview.Unverified, preview.WhyUnverified); err != nil {
-				return sum, err
-			}
-		}
+		plan.preview = c.previewRedrives(ctx, requests)
 	}
-	for i, r := range requests {
-		done, err := api.Redriven{}, preview.failure
-		if err == nil || i < preview.lanes {
-			done, err = c.RedriveParked(ctx, r)
+	return plan, nil
+}
+
+// Preview has WhyUnverified if Run would redrive records that cannot be verified, in which case the caller
+// must warn the operator first. Unverified is 0 if the node is too old to count the records.
+func (p *RedrivePlan) Preview() api.Redriven { return p.preview.Redriven }
+
+// Run redrives the records, one lane after the other, and adds up the responses. After an error, the
+// lower lanes are done.
+func (p *RedrivePlan) Run(ctx context.Context) (sum api.Redriven, _ error) {
+	for i, r := range p.requests {
+		done, err := api.Redriven{}, p.preview.failure
+		if err == nil || i < p.preview.lanes {
+			done, err = p.client.RedriveParked(ctx, r)
 		}
 		if err != nil {
-			if sum.Redriven+sum.Obsolete > 0 && !o.DryRun {
+			if sum.Redriven+sum.Obsolete > 0 && !r.DryRun {
 				err = fmt.Errorf("the parked records in lanes below %d were redriven before this error occurred: %w", r.Lane, err)
 			}
 			return sum, err

@@ -31,9 +31,17 @@ func NewProgress(out io.Writer) *Progress {
 
 // Showf shows a line, unless one was shown a moment ago.
 func (p *Progress) Showf(format string, args ...any) {
+	p.show(redrawEvery, format, args...)
+}
+
+// Stepf is like Showf, but always replaces the line on a terminal. Use it when a step begins, so that
+// the terminal does not show an earlier step while this one takes long.
+func (p *Progress) Stepf(format string, args ...any) { p.show(0, format, args...) }
+
+func (p *Progress) show(redrawAfter time.Duration, format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if since := time.Since(p.shown); since < redrawEvery || (since < printEvery && !p.screen.Terminal) {
+	if since := time.Since(p.shown); since < redrawAfter || (since < printEvery && !p.screen.Terminal) {
 		return
 	}
 	p.shown = time.Now()
