@@ -24,6 +24,9 @@ type SinkRewind struct {
 	// Next is the command to run again if it was interrupted or has stopped. It is omitted if the
 	// operator is to delete the rows and resume the sink.
 	Next string `json:"next,omitempty"`
+	// Unchecked is true if the sink is waiting, and cannot check its destination for the records that
+	// will be redelivered, so that a resume has to accept repeats. It is set only in lane 0.
+	Unchecked bool `json:"unchecked,omitempty"`
 }
 
 // MappingChange records where a sink started to use a new mapping.
@@ -39,7 +42,7 @@ func (r *SinkRewind) Add(lane *SinkRewind) {
 		return
 	}
 	r.Batches, r.Done = r.Batches+lane.Batches, r.Done+lane.Done
-	r.Next = cmp.Or(r.Next, lane.Next)
+	r.Next, r.Unchecked = cmp.Or(r.Next, lane.Next), r.Unchecked || lane.Unchecked
 	if r.State == "" || r.State == RewindResumed || lane.State == RewindIncomplete {
 		r.State = lane.State
 	}
@@ -55,6 +58,10 @@ func (t *sinkProblem) rewound(is, help string) (newIs, newHelp string) {
 		return is + " in an unfinished repair", "Fix the cause, then run `" + r.Next + "` again."
 	case t.code == notice.SinkPaused && r.State == RewindIncomplete:
 		return "is only partly rewound", "Repeat the interrupted command, or undo the rewind with `forebay sinks rewind " + t.name + " --undo`."
+	case t.code == notice.SinkPaused && r.State == RewindWaiting && r.Unchecked:
+		return "has been rewound and is waiting to be resumed", "Before you resume the sink, delete any rows that will be redelivered and correct the mapping. " +
+			"Forebay cannot check this destination, so the records that remain in it will be duplicated. " +
+			"Then run `forebay sinks resume " + t.name + " --accept-repeats`."
 	case t.code == notice.SinkPaused && r.State == RewindWaiting:
 		return "has been rewound and is waiting to be resumed", "Before you resume the sink, delete the rows that will be redelivered and correct the mapping. " + help
 	case t.code == notice.SinkBehind && r.State == RewindResumed:

@@ -307,6 +307,9 @@ func (local laneStatus) sinkStatus(lane *replicate.Lane, lead *lanes.Lead) []api
 			Sent: s.Sent, Redriven: s.Redriven, Rewind: rewind.Progress(lane, s), MissedDeletes: backfill.MissedDeletes(lane, s.Name),
 		}
 		shown.Acknowledge = settings.Acknowledged()
+		if isWaiting := shown.Rewind != nil && shown.Rewind.State == api.RewindWaiting; isWaiting && configured && local.Number == 0 {
+			shown.Rewind.Unchecked = cannotFindRepeats(local.of.InForce.File(), s.Name)
+		}
 		if total, has := parked[s.Name]; has {
 			shown.ParkedNow = &api.SinkParked{Records: total.Records, Since: rewindTime(lane, s, total.FirstSeq), Keyed: KeyingOf(&settings)}
 		}
