@@ -110,7 +110,7 @@ func (a *attempt) lookUp() (first record.BatchInfo, _ error) {
 		p := &a.parts[i]
 		info, ok := a.reader.Batch(p.seq)
 		if !ok {
-			return first, fmt.Errorf("batch %s: %w", a.w.b.id(p.seq), record.ErrReleased)
+			return first, fmt.Errorf("batch %s: %w", record.ShortBatch(a.w.b.id(p.seq)), record.ErrReleased)
 		}
 		if i == 0 {
 			first = info

@@ -27,7 +27,7 @@ type BlockedError struct {
 
 func (e *BlockedError) Error() string {
 	text := fmt.Sprintf("record %s/%d@%d of batch %s was refused: %s",
-		e.First.Topic, e.First.Partition, e.First.Offset, e.Batch, e.First.Reason)
+		e.First.Topic, e.First.Partition, e.First.Offset, record.ShortBatch(e.Batch), e.First.Reason)
 	if e.Count > 1 {
 		text += fmt.Sprintf(" (and %d more)", e.Count-1)
 	}

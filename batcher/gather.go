@@ -168,7 +168,7 @@ func (g *gatherer) extend(ctx context.Context, cursor uint64) error {
 	if g.first != cursor {
 		info, ok := w.reader.Batch(cursor)
 		if !ok {
-			return fmt.Errorf("batch %s: %w", w.b.id(cursor), record.ErrReleased)
+			return fmt.Errorf("batch %s: %w", record.ShortBatch(w.b.id(cursor)), record.ErrReleased)
 		}
 		g.first, g.plan = cursor, record.RunPlan{MaxBytes: g.maxBytes()}
 		g.due = time.Now().Add(w.cfg.Gather.Time - w.sinceCut(info))

@@ -112,7 +112,7 @@ func (win *window) admit(ctx context.Context, seq uint64) (records int64, held t
 func (win *window) count(ctx context.Context, seq uint64) (records int64, err error) {
 	info, ok := win.w.reader.Batch(seq)
 	if !ok {
-		return 0, fmt.Errorf("batch %s: %w", win.w.b.id(seq), record.ErrReleased)
+		return 0, fmt.Errorf("batch %s: %w", record.ShortBatch(win.w.b.id(seq)), record.ErrReleased)
 	}
 	for _, letters := range info.Letters {
 		if letters.Sink == win.w.cfg.Name {

@@ -42,7 +42,7 @@ func TestBlockStopsAtTheRecord(t *testing.T) {
 		r := run(t, testConfig(cfg, good.config("good")), l)
 		s := r.state("a")
 		expect(t, "state", s.State, StateBlocked)
-		expect(t, "error", s.LastError, "record t/0@3 of batch 7-00000000000000000001 was refused: odd (and 1 more)")
+		expect(t, "error", s.LastError, "record t/0@3 of batch 7-1 was refused: odd (and 1 more)")
 		expect(t, "record", s.Blocked, &BlockedError{
 			Batch: record.BatchID{Lane: 7, Seq: 1}, Count: 2,
 			First: record.Refusal{RecordID: record.RecordID{Topic: "t", Offset: 3}, Reason: "odd"},
@@ -181,7 +181,7 @@ func TestFullParkingBlocks(t *testing.T) {
 		r := run(t, testConfig(cfg), l)
 		s := r.state("a")
 		expect(t, "state", s.State, StateBlocked)
-		expect(t, "error", s.LastError, "record t/0@1 of batch 7-00000000000000000001 was refused: odd; "+
+		expect(t, "error", s.LastError, "record t/0@1 of batch 7-1 was refused: odd; "+
 			"it could not be excluded from the batch: parked.maxBytes is reached")
 		room.Store(true)
 		pass(time.Minute)
@@ -336,7 +336,7 @@ func TestSinkThatHasTheBatchNeedNotSettle(t *testing.T) {
 
 func TestBlockedErrorText(t *testing.T) {
 	err := &BlockedError{Batch: record.BatchID{Seq: 1}, First: refusal(4), Count: 1, Cause: errDown}
-	if diff := cmp.Diff("record t/0@4 of batch 0-00000000000000000001 was refused: odd; it could not be excluded from the batch: connection refused", err.Error()); diff != "" {
+	if diff := cmp.Diff("record t/0@4 of batch 0-1 was refused: odd; it could not be excluded from the batch: connection refused", err.Error()); diff != "" {
 		t.Error(diff)
 	}
 	if !errors.Is(err, errDown) {

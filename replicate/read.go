@@ -65,7 +65,7 @@ func (l *Lane) read(seq uint64, r *blockReader) error {
 	soFar := r.soFar
 	if soFar.Records != info.Records || soFar.Bytes != info.Bytes {
 		return fmt.Errorf("reading batch %s: %w: entries %d to %d contain %d records (%d bytes), but the state expects %d records (%d bytes)",
-			info.ID, ErrDamaged, info.FirstIndex, info.LastIndex, soFar.Records, soFar.Bytes, info.Records, info.Bytes)
+			record.ShortBatch(info.ID), ErrDamaged, info.FirstIndex, info.LastIndex, soFar.Records, soFar.Bytes, info.Records, info.Bytes)
 	}
 	return nil
 }

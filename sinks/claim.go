@@ -2,6 +2,8 @@ package sinks
 
 import (
 	"fmt"
+
+	"forebay/internal/record"
 )
 
 // adviceAdopt is the next step when the log is lost, or is older than its destinations.
@@ -19,7 +21,7 @@ func (id Identity) CheckHeld(seq uint64, advice string) error {
 	}
 	return Permanent(fmt.Errorf("%w: the destination contains batch %v, but the last batch that this log has cut is %v, "+
 		"so the data directory is older than the delivered data. Restore the newer data directory. If it is lost, %s. Alternatively, %s",
-		ErrAhead, BatchID{Lane: id.Lane, Seq: seq}, id.Newest, adviceAdopt, advice))
+		ErrAhead, record.ShortBatch(BatchID{Lane: id.Lane, Seq: seq}), record.ShortBatch(id.Newest), adviceAdopt, advice))
 }
 
 // CheckNext returns a permanent error that wraps [ErrAhead] if next, the first batch that the
@@ -39,7 +41,7 @@ func (id Identity) CheckNext(next uint64, advice string) error {
 		return Permanent(fmt.Errorf("%w, but this new sink would start at batch %v, so an earlier sink has delivered to this destination. "+
 			`Add the sink again with startFrom = "newest". If you have emptied its table or topic, `+
 			"run `forebay sinks rewind %s --to oldest` afterward to refill it. Alternatively, %s",
-			&AheadError{Next: BatchID{Lane: id.Lane, Seq: next}}, id.Next, id.Sink, advice))
+			&AheadError{Next: BatchID{Lane: id.Lane, Seq: next}}, record.ShortBatch(id.Next), id.Sink, advice))
 	}
 	lane := ""
 	if id.Lane > 0 {
@@ -48,7 +50,7 @@ func (id Identity) CheckNext(next uint64, advice string) error {
 	return Permanent(fmt.Errorf("%w, but the log's cursor is at batch %v. To record that the sink has already received the batches in between, "+
 		"stop the node and run `forebay wal repair -c FILE%s --sink-has %s=%v` (in a cluster with several voting nodes, "+
 		"that command changes nothing and prints the next step). Alternatively, %s",
-		&AheadError{Next: BatchID{Lane: id.Lane, Seq: next}}, id.Next, lane, id.Sink, last, advice))
+		&AheadError{Next: BatchID{Lane: id.Lane, Seq: next}}, record.ShortBatch(id.Next), lane, id.Sink, record.ShortBatch(last), advice))
 }
 
 // AheadError is the form of [ErrAhead] for a destination that is ahead of the log's cursor. Use it
@@ -59,7 +61,7 @@ type AheadError struct {
 }
 
 func (e *AheadError) Error() string {
-	return fmt.Sprintf("%v: the destination expects batch %v next", ErrAhead, e.Next)
+	return fmt.Sprintf("%v: the destination expects batch %v next", ErrAhead, record.ShortBatch(e.Next))
 }
 
 // Unwrap returns ErrAhead.
@@ -72,13 +74,13 @@ func (id Identity) CheckBatch(b *Batch) error {
 	switch {
 	case b.Gateway != id.Gateway || b.LogID != id.LogID:
 		return Permanent(fmt.Errorf("cannot deliver batch %v of gateway %q, log %s: %w: the sink was opened for gateway %q, log %s",
-			b.ID, b.Gateway, b.LogID, ErrForeign, id.Gateway, id.LogID))
+			record.ShortBatch(b.ID), b.Gateway, b.LogID, ErrForeign, id.Gateway, id.LogID))
 	case b.ID.Lane != id.Lane || b.ID.Seq == 0:
-		return Permanent(fmt.Errorf("batch %v was passed to the sink of lane %d", b.ID, id.Lane))
+		return Permanent(fmt.Errorf("batch %v was passed to the sink of lane %d", record.ShortBatch(b.ID), id.Lane))
 	case b.Term < id.Term:
-		return Permanent(fmt.Errorf("cannot deliver batch %v of term %d: %w: the sink was opened for term %d", b.ID, b.Term, ErrFenced, id.Term))
+		return Permanent(fmt.Errorf("cannot deliver batch %v of term %d: %w: the sink was opened for term %d", record.ShortBatch(b.ID), b.Term, ErrFenced, id.Term))
 	case b.Term > id.Term:
-		return Permanent(fmt.Errorf("batch %v of term %d was passed to a sink that was opened for term %d", b.ID, b.Term, id.Term))
+		return Permanent(fmt.Errorf("batch %v of term %d was passed to a sink that was opened for term %d", record.ShortBatch(b.ID), b.Term, id.Term))
 	}
 	return nil
 }

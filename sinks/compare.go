@@ -3,6 +3,8 @@ package sinks
 import (
 	"errors"
 	"fmt"
+
+	"forebay/internal/record"
 )
 
 // These errors report that a destination was changed from outside Forebay. DESIGN.md describes how
@@ -27,9 +29,9 @@ type LacksError struct {
 
 func (e *LacksError) Error() string {
 	if e.From.Seq == 0 {
-		return fmt.Sprintf("%v: it has no record of which batches it contains, but should contain every batch up to %v", ErrLacks, e.To)
+		return fmt.Sprintf("%v: it has no record of which batches it contains, but should contain every batch up to %v", ErrLacks, record.ShortBatch(e.To))
 	}
-	return fmt.Sprintf("%v: %v to %v", ErrLacks, e.From, e.To)
+	return fmt.Sprintf("%v: %v to %v", ErrLacks, record.ShortBatch(e.From), record.ShortBatch(e.To))
 }
 
 // Unwrap returns ErrLacks.

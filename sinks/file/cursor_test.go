@@ -118,7 +118,7 @@ func TestEitherCursorCounts(t *testing.T) {
 				must(t, os.WriteFile(filepath.Join(cfg.Dir, name), []byte(record.BatchID{Seq: seq}.String()+"\n"), 0o600))
 			}
 			err := newSink(t, cfg).Open(t.Context(), sinktest.Identity(2, 5))
-			if !errors.Is(err, sinks.ErrAhead) || !strings.Contains(err.Error(), "expects batch 0-00000000000000000009 next") {
+			if !errors.Is(err, sinks.ErrAhead) || !strings.Contains(err.Error(), "expects batch 0-9 next") {
 				t.Errorf("hidden %v, %s beyond the log: %v", hide, higher, err)
 			}
 			id := sinktest.Identity(3, 9)

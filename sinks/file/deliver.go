@@ -45,7 +45,7 @@ func (s *Sink) attempt(ctx context.Context, b *record.Batch, settle sinks.Settle
 	refusals, err := s.format.WriteDraft(ctx, b, d.create, d.restart)
 	if err != nil {
 		d.discard()
-		return fmt.Errorf("writing batch %v: %w", b.ID, explain(err))
+		return fmt.Errorf("writing batch %v: %w", record.ShortBatch(b.ID), explain(err))
 	}
 	// Check the directory again, because reading an open batch can take a whole interval.
 	if err := s.verifyDir(ctx); err != nil {
@@ -58,20 +58,20 @@ func (s *Sink) attempt(ctx context.Context, b *record.Batch, settle sinks.Settle
 	}
 	if err := s.storePositions(ctx, b.ID.Seq+1, b.StoredPositions()); err != nil {
 		d.discard()
-		return fmt.Errorf("publishing batch %v: %w", b.ID, explain(err))
+		return fmt.Errorf("publishing batch %v: %w", record.ShortBatch(b.ID), explain(err))
 	}
 	switch {
 	case len(d.outputs) == 0:
 		return s.markDelivered(ctx, b.ID, true)
 	case len(d.outputs) > 1 || s.cfg.Layout.Path != "":
 		if err := s.splits().publish(ctx, d); err != nil {
-			return fmt.Errorf("publishing batch %v: %w", b.ID, explain(err))
+			return fmt.Errorf("publishing batch %v: %w", record.ShortBatch(b.ID), explain(err))
 		}
 		return nil
 	}
 	if err := s.publish(ctx, d.outputs[0], b.ID); err != nil {
 		d.discard()
-		return fmt.Errorf("publishing batch %v: %w", b.ID, explain(err))
+		return fmt.Errorf("publishing batch %v: %w", record.ShortBatch(b.ID), explain(err))
 	}
 	return s.makeDurable(ctx, b.ID)
 }
@@ -146,7 +146,7 @@ func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 		return sinks.ErrNotOpen
 	}
 	if next.Lane != s.id.Lane {
-		return fmt.Errorf("cursor %v was passed to the sink of lane %d", next, s.id.Lane)
+		return fmt.Errorf("cursor %v was passed to the sink of lane %d", record.ShortBatch(next), s.id.Lane)
 	}
 	if next.Seq <= s.next {
 		return nil
@@ -156,7 +156,7 @@ func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 		err = s.advance(ctx, next)
 	}
 	if err != nil {
-		return fmt.Errorf("advancing the cursor of lane %d to %v: %w", next.Lane, next, explain(err))
+		return fmt.Errorf("advancing the cursor of lane %d to %v: %w", next.Lane, record.ShortBatch(next), explain(err))
 	}
 	return nil
 }

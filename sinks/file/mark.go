@@ -69,7 +69,7 @@ func (s *Sink) writeMark(ctx context.Context, m mark, durable bool) error {
 // been restored from a backup.
 func (s *Sink) markDelivered(ctx context.Context, id record.BatchID, durable bool) error {
 	if err := s.writeMark(ctx, mark{next: s.mark.next, delivered: max(s.mark.delivered, id.Seq)}, durable); err != nil {
-		return fmt.Errorf("marking batch %v as delivered: %w", id, explain(err))
+		return fmt.Errorf("marking batch %v as delivered: %w", record.ShortBatch(id), explain(err))
 	}
 	return nil
 }

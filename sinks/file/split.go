@@ -113,7 +113,7 @@ func (p splitPublisher) completeList(ctx context.Context) error {
 			})
 		}
 		if err := p.nameFiles(ctx, list, whileListed); err != nil {
-			return fmt.Errorf("renaming the files of batch %v: %w", record.BatchID{Lane: s.id.Lane, Seq: list.Seq}, err)
+			return fmt.Errorf("renaming the files of batch %v: %w", record.ShortBatch(record.BatchID{Lane: s.id.Lane, Seq: list.Seq}), err)
 		}
 		if err := whileListed(func() error { return removeIfThere(fsys, path) }); err != nil {
 			return fmt.Errorf("removing the batch's file list: %w", err)

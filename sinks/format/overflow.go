@@ -78,7 +78,7 @@ func (f *Format) noteOverflow(ctx context.Context, batch record.BatchID, rows in
 		n.Notice = notice.Notice{
 			Code: notice.PartitionOverflow,
 			Message: fmt.Sprintf("rows were written to %s, where queries that filter by folder will miss them (starting with batch %v, which had more than %d folders)",
-				partition.Default, batch, f.cfg.Layout.MaxPartitions),
+				partition.Default, record.ShortBatch(batch), f.cfg.Layout.MaxPartitions),
 			Next: "To prevent this, " + f.overflowAdvice() + smallerBatches + `. Set overflow = "refuse" to refuse such records instead`,
 		}
 	}

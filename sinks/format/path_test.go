@@ -37,7 +37,7 @@ func TestFurtherMisfiledRowsDoNotChangeTheNotice(t *testing.T) {
 	saved, later := f.NoticeSet().Revision(), hourly(20)
 	later.ID.Seq++
 	discard(t, f, later)
-	if got := fmt.Sprint(f.Notices()); !strings.Contains(got, "(starting with batch "+hourly(1).ID.String()) || f.NoticeSet().Revision() != saved {
+	if got := fmt.Sprint(f.Notices()); !strings.Contains(got, "(starting with batch "+record.ShortBatch(hourly(1).ID)) || f.NoticeSet().Revision() != saved {
 		t.Errorf("the notices are %s", got)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"forebay/internal/record"
 	"forebay/sinks"
 )
 
@@ -146,7 +147,7 @@ func (s *Sink) checkUnmarked(ctx context.Context) error {
 		return sinks.Reopen(fmt.Errorf("%w: consumer group %q has no committed offset, although the sink has delivered batches before. "+
 			"Either the topic or the group was deleted, the brokers belong to a different cluster, "+
 			"or the sink was stopped for longer than offsets.retention.minutes. The sink is not writing anything. "+
-			"Run `%s` to continue with batch %v", sinks.ErrAbsent, s.group(), id.AcceptCommand(), id.Next))
+			"Run `%s` to continue with batch %v", sinks.ErrAbsent, s.group(), id.AcceptCommand(), record.ShortBatch(id.Next)))
 	}
 	if err := id.CheckHas(0); err != nil || id.Lane == 0 {
 		return err

@@ -130,7 +130,7 @@ func TestPrunedBatchThatComesAgainIsAnError(t *testing.T) {
 		t.Helper()
 		var r recorder
 		err := s.Deliver(t.Context(), batch(term, 2, lines(2, "a|1")...), r.settle)
-		if err == nil || !sinks.IsPermanent(err) || !strings.Contains(err.Error(), "pruned below 0-0000000000000000000") || r.calls != 0 {
+		if err == nil || !sinks.IsPermanent(err) || !strings.Contains(err.Error(), "pruned below 0-") || r.calls != 0 {
 			t.Fatalf("batch 2: %v; want a permanent error", err)
 		}
 	}

@@ -54,7 +54,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	case LockWait.Is(err):
 		s.calls.endLater(f)
 	}
-	return fmt.Errorf("applying batch %v to %s, table %q: %w", b.ID, s.layout.Traits.Where, s.layout.Target.Table, s.layout.Explain(err))
+	return fmt.Errorf("applying batch %v to %s, table %q: %w", record.ShortBatch(b.ID), s.layout.Traits.Where, s.layout.Target.Table, s.layout.Explain(err))
 }
 
 // attempt holds the state of one attempt to deliver a batch.

@@ -180,7 +180,7 @@ func (s *Sink) Advanced(_ context.Context, next, oldest record.BatchID) error {
 		return sinks.ErrNotOpen
 	}
 	if lane := s.ledger.Identity().Lane; next.Lane != lane || oldest.Lane != lane {
-		return fmt.Errorf("cursor %v and oldest batch %v were passed to the sink of a different lane (%d)", next, oldest, lane)
+		return fmt.Errorf("cursor %v and oldest batch %v were passed to the sink of a different lane (%d)", record.ShortBatch(next), record.ShortBatch(oldest), lane)
 	}
 	s.progress.advance(next.Seq, oldest.Seq)
 	return nil

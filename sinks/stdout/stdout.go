@@ -106,7 +106,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	var refusals sinks.Refusals
 	err := s.each(ctx, &b, refusals.Add, func(buf []byte) ([]byte, error) { return buf[:0], nil })
 	if err != nil {
-		return fmt.Errorf("checking batch %v: %w", b.ID, err)
+		return fmt.Errorf("checking batch %v: %w", record.ShortBatch(b.ID), err)
 	}
 	if err := settle(ctx, refusals.List()); err != nil {
 		return err
@@ -123,7 +123,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 		s.buf, err = s.write(ctx, s.buf)
 	}
 	if err != nil {
-		return fmt.Errorf("writing batch %v: %w", b.ID, err)
+		return fmt.Errorf("writing batch %v: %w", record.ShortBatch(b.ID), err)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/format"
 )
@@ -161,7 +162,7 @@ func (s *Sink) checkNoBatches(ctx context.Context) error {
 				return err
 			}
 			return sinks.Permanent(fmt.Errorf("found a file of batch %v, but no owner under _forebay/: %w: move the existing objects elsewhere, or %s",
-				id, sinks.ErrForeign, sinks.Elsewhere(s.cfg.FolderKey)))
+				record.ShortBatch(id), sinks.ErrForeign, sinks.Elsewhere(s.cfg.FolderKey)))
 		}
 		seen++
 		if seen == maxStrangers {

@@ -27,7 +27,7 @@ func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 		return sinks.ErrNotOpen
 	}
 	if next.Lane != s.id.Lane {
-		return fmt.Errorf("cursor %v was passed to the sink of lane %d", next, s.id.Lane)
+		return fmt.Errorf("cursor %v was passed to the sink of lane %d", record.ShortBatch(next), s.id.Lane)
 	}
 	leaveToReview := func(p *progress) { p.idle.told = max(p.idle.told, next.Seq) }
 	switch at := s.progress(); {
@@ -50,7 +50,7 @@ func (s *Sink) Advanced(ctx context.Context, next, _ record.BatchID) error {
 }
 
 func (s *Sink) errMoving(next uint64, err error) error {
-	return fmt.Errorf("advancing the cursor in %s to %v: %w", s.cfg.Destination, s.batchID(next), err)
+	return fmt.Errorf("advancing the cursor in %s to %v: %w", s.cfg.Destination, record.ShortBatch(s.batchID(next)), err)
 }
 
 // advance makes the batches below next whole, and moves the cursor there.

@@ -42,7 +42,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 		if errors.Is(err, ErrNoBucket) {
 			err = sinks.Reopen(err)
 		}
-		return fmt.Errorf("writing batch %v to %s: %w", b.ID, s.cfg.Destination, err)
+		return fmt.Errorf("writing batch %v to %s: %w", record.ShortBatch(b.ID), s.cfg.Destination, err)
 	}
 	if err := settle(ctx, refusals); err != nil {
 		s.abandon(ctx, m, nil)
@@ -58,7 +58,7 @@ func (s *Sink) Deliver(ctx context.Context, b record.Batch, settle sinks.Settle)
 	first, err := s.publish(ctx, m)
 	if err != nil {
 		s.noteLitter(m.seq)
-		return fmt.Errorf("publishing batch %v in %s: %w", b.ID, s.cfg.Destination, err)
+		return fmt.Errorf("publishing batch %v in %s: %w", record.ShortBatch(b.ID), s.cfg.Destination, err)
 	}
 	if first == m {
 		return nil
@@ -98,7 +98,7 @@ func (s *Sink) findEarlier(ctx context.Context, b *record.Batch, next *manifest)
 		return false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("completing batch %v in %s: %w", b.ID, s.cfg.Destination, err)
+		return false, fmt.Errorf("completing batch %v in %s: %w", record.ShortBatch(b.ID), s.cfg.Destination, err)
 	}
 	s.update(func(p *progress) { p.madeWhole(m.seq) })
 	return true, found(ctx, b, m)

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"forebay/internal/record"
 	"forebay/sinks"
 	"forebay/sinks/format"
 )
@@ -135,7 +136,7 @@ func (s *Sink) completeAll(ctx context.Context, v *view, from, to uint64) (whole
 			err = s.complete(ctx, m)
 		}
 		if err != nil && !errors.Is(err, errLost) {
-			return 0, fmt.Errorf("completing batch %v: %w", s.batchID(seq), err)
+			return 0, fmt.Errorf("completing batch %v: %w", record.ShortBatch(s.batchID(seq)), err)
 		}
 		if err == nil && (seq == whole || (m != nil && m.follows(whole))) {
 			whole = seq + 1

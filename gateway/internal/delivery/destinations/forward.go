@@ -53,11 +53,11 @@ func (cl *claimer) passOver(ctx context.Context, name string, to uint64) error {
 		_, last := cl.lane.RunOf(name, known.Cursor)
 		if last >= to {
 			return sinks.Permanent(fmt.Errorf("the destination's next batch is %v, which falls inside a run of gathered batches that ends at %v, "+
-				"so this is not the destination that received that run. Restore the original destination and run `forebay sinks resume %s`", cl.batch(to), cl.batch(last), name))
+				"so this is not the destination that received that run. Restore the original destination and run `forebay sinks resume %s`", record.ShortBatch(cl.batch(to)), record.ShortBatch(cl.batch(last)), name))
 		}
 		now := time.Now().UnixMilli()
 		if err := cl.term.Done(ctx, record.Done{Sink: name, Seq: last, Attempts: 1, StartedAt: now, DoneAt: now}); err != nil {
-			return fmt.Errorf("moving the sink's cursor to the destination's next batch, %v: %w", cl.batch(to), err)
+			return fmt.Errorf("moving the sink's cursor to the destination's next batch, %v: %w", record.ShortBatch(cl.batch(to)), err)
 		}
 		known, _ = cl.lane.Sink(name)
 	}
@@ -84,7 +84,7 @@ func (cl *claimer) owedElsewhere(name, place string, to uint64) error {
 		}
 		return sinks.Permanent(fmt.Errorf("%s was restored from a copy and may still be missing batches %v to %v. "+
 			"The current destination is already past those batches and cannot accept them. %s. Alternatively, run `%s` to continue without them",
-			whose, cl.batch(known.Cursor), cl.batch(min(to, h.Lacked[who])-1), advice, sinks.Identity{Sink: name}.AcceptCommand()))
+			whose, record.ShortBatch(cl.batch(known.Cursor)), record.ShortBatch(cl.batch(min(to, h.Lacked[who])-1)), advice, sinks.Identity{Sink: name}.AcceptCommand()))
 	}
 	return nil
 }

@@ -126,7 +126,7 @@ func (w *Rewinder) Asked(to logpoint.Point) (uint64, error) {
 		return 0, err
 	case seq < known.Joined && !to.Oldest:
 		return 0, fmt.Errorf("cannot rewind sink %s past batch %v: earlier records were backfilled from Kafka; use %s instead",
-			w.name, w.cl.batch(known.Joined), command)
+			w.name, record.ShortBatch(w.cl.batch(known.Joined)), command)
 	case len(w.Topics) > 0: // the other topics would seem to be missing from batches that the sink never received
 		return max(seq, known.Joined, w.Planned().Got.From), nil
 	default:

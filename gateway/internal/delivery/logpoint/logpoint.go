@@ -75,10 +75,10 @@ func (e *ReleasedError) Error() string {
 	// The time is rounded up, so that it can be typed in.
 	since := e.Since.Add(time.Second - 1).UTC().Format(time.RFC3339)
 	if e.Adopted {
-		return fmt.Sprintf("%s is before the adoption at %s, when lane %d started with batch %v", e.Wanted, since, e.Oldest.Lane, e.Oldest)
+		return fmt.Sprintf("%s is before the adoption at %s, when lane %d started with batch %v", e.Wanted, since, e.Oldest.Lane, record.ShortBatch(e.Oldest))
 	}
 	return fmt.Sprintf("%s is no longer in the log: lane %d only reaches back to %s, batch %v (see wal.retention)",
-		e.Wanted, e.Oldest.Lane, since, e.Oldest)
+		e.Wanted, e.Oldest.Lane, since, record.ShortBatch(e.Oldest))
 }
 
 // Unwrap returns record.ErrReleased.
@@ -108,10 +108,10 @@ func (p Point) First(l Log) (uint64, error) {
 	case id.Seq == 0:
 		return 0, fmt.Errorf("no batch was specified for lane %d: %w", form.Lane, ErrUnnamedLane)
 	case id.Seq < oldest:
-		released.Wanted = "batch " + id.String()
+		released.Wanted = "batch " + record.ShortBatch(id)
 		return 0, released
 	case id.Seq > l.LastSeq()+1:
-		return 0, fmt.Errorf("batch %v has not been cut yet; the next batch is %v", id, record.BatchID{Lane: id.Lane, Seq: l.LastSeq() + 1})
+		return 0, fmt.Errorf("batch %v has not been cut yet; the next batch is %v", record.ShortBatch(id), record.ShortBatch(record.BatchID{Lane: id.Lane, Seq: l.LastSeq() + 1}))
 	default:
 		return keptFrom(l, id.Seq), nil
 	}

@@ -89,7 +89,7 @@ func (p *logPass) readLane(ctx context.Context, v *view, first uint64) (read Bat
 			read = Batches{}
 			p.before, p.overtaken = BeforeLog, true
 		case err != nil:
-			return read, fmt.Errorf("reading batch %v: %w", b.ID, err)
+			return read, fmt.Errorf("reading batch %v: %w", record.ShortBatch(b.ID), err)
 		default:
 			read.Last = b.ID.String()
 			read.To = time.UnixMilli(b.CutAt).UTC()

@@ -143,7 +143,7 @@ func (a *attempt) deliver(ctx context.Context, v *state.View, settle sinks.Settl
 	defer rows.close()
 	refusals, err := rows.write(ctx)
 	if err != nil {
-		return fmt.Errorf("writing batch %v to table %s: %w", a.batch.ID, a.table.name, err)
+		return fmt.Errorf("writing batch %v to table %s: %w", record.ShortBatch(a.batch.ID), a.table.name, err)
 	}
 	if err := settle(ctx, refusals); err != nil {
 		return err

@@ -62,7 +62,7 @@ func (d *delivery) run(ctx context.Context, settle sinks.Settle) (err error) {
 		return err
 	}
 	if err := d.writeAll(ctx); err != nil {
-		return fmt.Errorf("writing batch %v: %w", d.batch.ID, err)
+		return fmt.Errorf("writing batch %v: %w", record.ShortBatch(d.batch.ID), err)
 	}
 	refusals, err := d.routing.allRefusals(ctx)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/internal/notice"
+	"forebay/internal/record"
 	"forebay/sinks/internal/kind/iceberg/catalog"
 	"forebay/sinks/internal/kind/iceberg/state"
 	"forebay/sinks/internal/sourcetable"
@@ -114,7 +115,7 @@ func (s *TableSet) noteLosses(ledger *state.View) {
 		}
 		var batches []string
 		for _, id := range lost.From {
-			batches = append(batches, id.String())
+			batches = append(batches, record.ShortBatch(id))
 		}
 		table := s.catalogName(lost.Name).String()
 		losses = append(losses, notice.Notice{

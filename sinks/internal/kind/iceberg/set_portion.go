@@ -123,7 +123,7 @@ func (p *portion) admit(v *state.View, batch record.BatchID) error {
 	isUnrecorded := c.Mark.Next > p.expected.Next && c.Mark.Cursor > p.ledgerStart
 	if wasRewoundSince := c.Mark.Rewinds != m.lane.id.Rewinds; isUnrecorded && !wasRewoundSince {
 		return sinks.Permanent(fmt.Errorf("it already contains batch %v, which the sink's ledger does not record, so the ledger was restored without it. "+
-			"Restore the newer ledger and resume the sink, or backfill the sink", record.BatchID{Lane: batch.Lane, Seq: c.Mark.Cursor - 1}))
+			"Restore the newer ledger and resume the sink, or backfill the sink", record.ShortBatch(record.BatchID{Lane: batch.Lane, Seq: c.Mark.Cursor - 1})))
 	}
 	if !m.hasImported {
 		m.importNotices(v, batch.Lane)

@@ -164,5 +164,5 @@ func (lg *Lane) PrunedError(seq, below uint64) error {
 	return sinks.Permanent(fmt.Errorf("batch %v was redelivered, but the ledger has been pruned below %v because no earlier batch was expected again, "+
 		"so the batch was not applied. Either %s; or stop the node and record in the log that the sink has received the batch "+
 		"(`forebay wal repair --sink-has %s=%v`)",
-		id, record.BatchID{Lane: id.Lane, Seq: below}, lg.store.elsewhere(), lg.id.Sink, id))
+		record.ShortBatch(id), record.ShortBatch(record.BatchID{Lane: id.Lane, Seq: below}), lg.store.elsewhere(), lg.id.Sink, record.ShortBatch(id)))
 }
