@@ -68,7 +68,7 @@ var allowed = map[string][]string{
 	},
 	inspect + "recordview": {
 		delivery + "deletions", delivery + "backfill", cluster + "forward", gateway + "config", delivery + "destinations", delivery + "positions", delivery + "sinkbuild",
-		"internal/api", "replicate", "sinks",
+		"internal/api", "internal/typed", "replicate", "sinks",
 	},
 	recovery + "audit": {
 		"internal/storage/datadir",
