@@ -392,6 +392,9 @@ type Record struct {
 	Key       []byte      `json:"key"`
 	Value     []byte      `json:"value"`
 	Headers   [][2][]byte `json:"headers"`
+	// Decoded is present only if the request has the parameter decode. A node before version 0.7
+	// always omits it.
+	Decoded *Decoded `json:"decoded,omitempty"`
 }
 
 // ShowRecord converts a record for the API.

@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"cmp"
+	"slices"
+	"time"
+)
 
 // SeenRecord is a record from the log, which may be truncated.
 type SeenRecord struct {
@@ -17,6 +21,27 @@ type SeenRecord struct {
 	Outcome Outcome `json:"outcome,omitempty"`
 	Row     []byte  `json:"row,omitempty"`
 	Reason  string  `json:"reason,omitempty"`
+}
+
+// Decoded contains the parts of a record that have a schema. A part is omitted if it needs no
+// decoding, such as plain text or JSON, or if its format is unknown.
+type Decoded struct {
+	Key   *DecodedPart `json:"key,omitempty"`
+	Value *DecodedPart `json:"value,omitempty"`
+}
+
+// DecodedPart is a key or value that has been decoded, or the reason why that failed.
+type DecodedPart struct {
+	// Text is the content as a JSON document, before the transforms of any sink.
+	Text string `json:"text,omitempty"`
+	// Clipped is true if Text has been truncated.
+	Clipped bool `json:"clipped,omitempty"`
+	// Format is "Avro", "Protobuf", "JSON Schema" or "Kafka Connect JSON".
+	Format string `json:"format,omitempty"`
+	// SchemaID is the ID or GUID of the schema, if it comes from a schema registry.
+	SchemaID string `json:"schemaID,omitempty"`
+	// Error explains why the part could not be decoded. The other fields are then omitted.
+	Error string `json:"error,omitempty"`
 }
 
 // Outcome is what a sink would do with a record.
@@ -41,8 +66,11 @@ type TopicRecords struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// TailQuery holds the parameters of /api/v1/tail. Each may be "".
-type TailQuery struct{ Topic, Sink, After string }
+// TailQuery holds the parameters of /api/v1/tail. Each is optional.
+type TailQuery struct {
+	Topic, Sink, After string
+	Decode             bool
+}
 
 // Tail is the response of /api/v1/tail. The records of each lane appear in log order.
 type Tail struct {
@@ -80,6 +108,67 @@ type Trace struct {
 	Passages []Passage `json:"passages"`
 	// Warnings explain why the response may be incomplete or out of date.
 	Warnings []string `json:"warnings,omitempty"`
+}
+
+// The number of matches in one response of /api/v1/search.
+const (
+	DefaultSearchLimit = 10
+	MaxSearchLimit     = 100
+)
+
+// SearchQuery holds the parameters of /api/v1/search. Key or Where must be set.
+type SearchQuery struct {
+	Key, Where, Topic string
+	// Since and Until select batches by the time of their cut. The zero time sets no bound.
+	Since, Until time.Time
+	Limit        int
+	After        string
+	Decode       bool
+}
+
+// Search is the response of /api/v1/search. It covers one section of the log, and the client requests
+// further sections until Next is "" or it has enough matches.
+type Search struct {
+	// Matches lists the records that were found in this section, newest first.
+	Matches []Trace `json:"matches"`
+	SearchCounts
+	// Next is the "after" parameter for the next request, or "" if the search is complete. It is valid
+	// on every node of the cluster.
+	Next string `json:"next"`
+	// Progress estimates the share of the whole search that is complete, from 0 to 1.
+	Progress float64 `json:"progress"`
+	// Reached is the time of the newest batch that remains to be searched. It is omitted if the search
+	// is complete, or if that batch has not been cut yet.
+	Reached *time.Time `json:"reached,omitempty"`
+	// Warnings explain why records may be missing.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// SearchCounts counts the records that a search has read.
+type SearchCounts struct {
+	// Searched counts all records that were read, including those in Keyless and Unchecked.
+	Searched int64 `json:"searched"`
+	// Keyless counts the records that have no key, in a search by key.
+	Keyless int64 `json:"keyless"`
+	// Unchecked counts the records that may match, but could not be decoded or evaluated.
+	// WhyUnchecked has the position of one such record, and the reason.
+	Unchecked    int64  `json:"unchecked"`
+	WhyUnchecked string `json:"whyUnchecked,omitempty"`
+}
+
+// Add extends a search with its next section.
+func (s *Search) Add(section Search) {
+	s.Matches = append(s.Matches, section.Matches...)
+	s.Searched += section.Searched
+	s.Keyless += section.Keyless
+	s.Unchecked += section.Unchecked
+	s.WhyUnchecked = cmp.Or(s.WhyUnchecked, section.WhyUnchecked)
+	s.Next, s.Progress, s.Reached = section.Next, section.Progress, section.Reached
+	for _, warning := range section.Warnings {
+		if !slices.Contains(s.Warnings, warning) {
+			s.Warnings = append(s.Warnings, warning)
+		}
+	}
 }
 
 // TraceState says whether the log has a record, or why not.

@@ -8,9 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -32,12 +30,18 @@ func (p *program) tailCommand() *cobra.Command {
 Ctrl-C. With --sink, it prints the rows that the sink would write instead, and
 reports on stderr the records that the sink would refuse or filter out.
 
+On a terminal, keys and values in Avro, Protobuf and JSON Schema are decoded. Use
+--raw to see their bytes, or --decode to decode them in a pipe or with -o json.
+
 The command changes nothing, and a slow reader does not slow down the gateway.
 If the log discards batches before the command has read them, a warning is
 printed on stderr. If node.token is set, provide the token in FOREBAY_TOKEN or
 with --config.`,
 		Example: `  # Follow the records of one topic
   forebay tail --topic clicks
+
+  # Search the decoded records of an Avro topic as they arrive
+  forebay tail --topic orders --decode | grep PAID
 
   # Print the next 10 rows that a sink would write
   forebay tail --sink popularity -n 10`,
@@ -46,6 +50,11 @@ with --config.`,
 			if c.Flags().Changed("count") && printer.count < 1 {
 				return usageError{fmt.Errorf("invalid --count %d: expected 1 or more", printer.count)}
 			}
+			if err := printer.form.check(); err != nil {
+				return err
+			}
+			printsRecordsAsText := query.Sink == "" && !printer.output.json
+			query.Decode = printer.form.decodes(printsRecordsAsText && terminal.IsTerminal(p.rawOut))
 			printer.out, printer.notes = p.out, p.err
 			err := r.client().Follow(c.Context(), query, printer.print)
 			printer.noteLeftOut()
@@ -57,6 +66,7 @@ with --config.`,
 	}
 	r.registerNode(p, c)
 	printer.output.register(c)
+	printer.form.register(c)
 	c.Flags().StringVar(&query.Topic, "topic", "", "show only this `TOPIC`, which can be given as RECEIVER:TOPIC")
 	c.Flags().StringVar(&query.Sink, "sink", "", "print the rows that the sink with this `NAME` would write")
 	c.Flags().IntVarP(&printer.count, "count", "n", 0, "exit after printing `N` records")
@@ -72,6 +82,7 @@ const leftOutEvery = 5 * time.Second
 type tailPrinter struct {
 	out, notes io.Writer
 	output     textOutput
+	form       recordForm
 	count      int // 0 is no end
 
 	begun            bool
@@ -112,6 +123,9 @@ func (t *tailPrinter) print(tail api.Tail) error {
 }
 
 func (t *tailPrinter) record(rec api.SeenRecord, header []byte) (err error) {
+	if err := t.form.verify(&rec.Record); err != nil {
+		return err
+	}
 	name := fmt.Sprintf("%s/%d@%d", terminal.Plain(rec.Topic), rec.Partition, rec.Offset)
 	switch {
 	case t.output.json:
@@ -147,32 +161,4 @@ func (t *tailPrinter) noteLeftOut() {
 
 func (t *tailPrinter) note(format string, args ...any) {
 	fmt.Fprintln(t.notes, "forebay: "+terminal.Plain(fmt.Sprintf(format, args...)))
-}
-
-// contentsText writes a record's key, headers and value on one line.
-func contentsText(rec api.SeenRecord) string {
-	var text []byte
-	if rec.Key != nil {
-		text = fmt.Appendf(text, "key=%s  ", readableText(rec.Key))
-	}
-	for _, h := range rec.Headers {
-		text = fmt.Appendf(text, "[%s=%s]  ", readableText(h[0]), readableText(h[1]))
-	}
-	text = append(text, readableText(rec.Value)...)
-	if rec.Clipped {
-		text = fmt.Appendf(text, " … (%s in total)", display.Bytes(rec.Bytes))
-	}
-	return string(text)
-}
-
-// readableText leaves plain text as it is, and quotes all else as Go does.
-func readableText(data []byte) string {
-	text := string(data)
-	switch {
-	case data == nil:
-		return "nil"
-	case text == "" || text == "nil" || !utf8.Valid(data) || terminal.Plain(text) != text:
-		return strconv.Quote(text)
-	}
-	return text
 }

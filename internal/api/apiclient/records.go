@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 
 	"forebay/internal/api"
@@ -24,7 +25,7 @@ const (
 
 // Tail asks once for the records that follow q.After.
 func (c *Client) Tail(ctx context.Context, q api.TailQuery) (api.Tail, error) {
-	query := url.Values{"topic": {q.Topic}, "sink": {q.Sink}, "after": {q.After}}
+	query := url.Values{"topic": {q.Topic}, "sink": {q.Sink}, "after": {q.After}, "decode": {strconv.FormatBool(q.Decode)}}
 	return call[api.Tail](ctx, c, http.MethodGet, "/api/v1/tail?"+query.Encode(), nil)
 }
 
@@ -55,12 +56,48 @@ func (c *Client) Follow(ctx context.Context, q api.TailQuery, show func(api.Tail
 }
 
 // Trace asks what became of a record.
-func (c *Client) Trace(ctx context.Context, id record.RecordID) (api.Trace, error) {
-	path := fmt.Sprintf("/api/v1/trace/%s/%d/%d", url.PathEscape(id.Topic), id.Partition, id.Offset)
+func (c *Client) Trace(ctx context.Context, id record.RecordID, decode bool) (api.Trace, error) {
+	return getSlowly[api.Trace](ctx, c, fmt.Sprintf("/api/v1/trace/%s/%d/%d?decode=%t", url.PathEscape(id.Topic), id.Partition, id.Offset, decode))
+}
+
+// DecodedParkedRecord is ParkedRecord with the decoded key and value.
+func (c *Client) DecodedParkedRecord(ctx context.Context, lane uint32, id uint64) (api.Record, error) {
+	return call[api.Record](ctx, c, http.MethodGet, fmt.Sprintf("/api/v1/parked/%d/%d?decode=true", lane, id), nil)
+}
+
+// Search passes each section of a search to show, until the search is complete or has q.Limit
+// matches. That limit may exceed the limit of one response.
+func (c *Client) Search(ctx context.Context, q api.SearchQuery, show func(api.Search) error) error {
+	query := url.Values{"key": {q.Key}, "where": {q.Where}, "topic": {q.Topic}, "decode": {strconv.FormatBool(q.Decode)}}
+	for name, at := range map[string]time.Time{"since": q.Since, "until": q.Until} {
+		if !at.IsZero() {
+			query.Set(name, at.UTC().Format(time.RFC3339Nano))
+		}
+	}
+	for wanted := q.Limit; wanted > 0; {
+		query.Set("limit", strconv.Itoa(min(wanted, api.MaxSearchLimit)))
+		section, err := getSlowly[api.Search](ctx, c, "/api/v1/search?"+query.Encode())
+		if answer, ok := errors.AsType[*AnswerError](err); ok && answer.Status == http.StatusNotFound {
+			return errors.New("cannot search the log, because the node is older than version 0.7: upgrade it, or use --addr to select a node that has been upgraded")
+		}
+		if err != nil {
+			return err
+		}
+		if err := show(section); err != nil || section.Next == "" {
+			return err
+		}
+		wanted -= len(section.Matches)
+		query.Set("after", section.Next)
+	}
+	return nil
+}
+
+// getSlowly is a read for which the node may have to search its log.
+func getSlowly[T any](ctx context.Context, c *Client, path string) (result T, _ error) {
 	answer, err := c.send(ctx, http.MethodGet, path, nil, traceTimeout)
 	if err != nil {
-		return api.Trace{}, err
+		return result, err
 	}
 	defer answer.Body.Close()
-	return decode[api.Trace](c, answer)
+	return decode[T](c, answer)
 }

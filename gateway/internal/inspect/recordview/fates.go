@@ -25,6 +25,7 @@ const schemaWait = 3 * time.Second
 type judge struct {
 	log      *lane
 	settings Sinks
+	viewer   viewer
 	id       record.RecordID
 	passages []passage
 	parked   []record.Parked
@@ -42,7 +43,7 @@ type passage struct {
 // add judges a sighting.
 func (j *judge) add(ctx context.Context, at sighting, rec *record.Record) {
 	batch := j.log.id(at.seq)
-	shown := api.Passage{Batch: batch.String(), Record: new(see(rec, batch, glimpseBytes)), Sinks: []api.SinkFate{}}
+	shown := api.Passage{Batch: batch.String(), Record: new(j.viewer.see(ctx, rec, batch, glimpseBytes)), Sinks: []api.SinkFate{}}
 	if at.cutAt != 0 {
 		shown.CutAt = new(time.UnixMilli(at.cutAt).UTC())
 	}

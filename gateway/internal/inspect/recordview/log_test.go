@@ -9,7 +9,8 @@ import (
 	"forebay/replicate/state"
 )
 
-const at0 = 1_800_000_000_000
+// at0 lies in the past, because a search for a period that ends in the future includes the open batch.
+const at0 = 1_700_000_000_000
 
 var topicID = record.TopicID{1}
 
@@ -20,6 +21,8 @@ type memoryLog struct {
 	entries [][]byte
 	reads   int
 	sinks   Sinks
+	// registries may be nil.
+	registries map[string]config.Registry
 }
 
 // newLog has the topic "t", whose partitions begin at offset 10.
@@ -37,6 +40,8 @@ func newLog(t *testing.T, partitions int32) *memoryLog {
 func (l *memoryLog) Leader() string       { return "n1" }
 func (l *memoryLog) Logs() ([]Log, error) { return []Log{l}, nil }
 func (l *memoryLog) Configured() Sinks    { return l.sinks }
+
+func (l *memoryLog) Registries() map[string]config.Registry { return l.registries }
 
 func (l *memoryLog) EntryReader(context.Context) state.Fetch {
 	return func(index uint64) ([]byte, error) {

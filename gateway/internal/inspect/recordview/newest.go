@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/inspect/recordview/decoding"
 	"forebay/internal/api"
 	"forebay/internal/record"
 )
@@ -22,7 +23,7 @@ const (
 
 // Newest returns the last records of a topic that the log has taken in, by falling timestamp. The
 // topic may lack its receiver, if only one has it.
-func (r *Reader) Newest(ctx context.Context, topic string) (api.TopicRecords, error) {
+func (r *Reader) Newest(ctx context.Context, topic string, decode bool) (api.TopicRecords, error) {
 	answer := api.TopicRecords{Records: []api.SeenRecord{}}
 	logs, err := r.node.Logs()
 	if err != nil {
@@ -32,6 +33,7 @@ func (r *Reader) Newest(ctx context.Context, topic string) (api.TopicRecords, er
 		return answer, err
 	}
 	known := false
+	var found []candidate
 	for k, log := range logs {
 		if !slices.Contains(log.Topics(), topic) {
 			continue
@@ -47,18 +49,35 @@ func (r *Reader) Newest(ctx context.Context, topic string) (api.TopicRecords, er
 		case err != nil:
 			return answer, s.failure(err)
 		}
-		answer.Records = append(answer.Records, s.found...)
+		found = newestOf(append(found, s.found...))
 		answer.Warnings = append(answer.Warnings, s.warnings()...)
 	}
 	if !known {
 		return answer, forward.Refuse(api.ErrNotFound, "the log does not contain topic %q yet", topic)
 	}
-	answer.Records = newestOf(answer.Records)
+	// A slow registry must not use up the time for the search, so the records are decoded afterwards.
+	v := r.viewer(decode)
+	for _, c := range found {
+		seen := v.see(ctx, &c.Record, c.batch, glimpseBytes)
+		seen.Bytes = c.size
+		answer.Records = append(answer.Records, seen)
+	}
 	return answer, nil
 }
 
-func newestOf(records []api.SeenRecord) []api.SeenRecord {
-	slices.SortStableFunc(records, func(a, b api.SeenRecord) int {
+// candidate is a copy of a record that may be among the newest. It is truncated only where it is too
+// large to be decoded anyway.
+type candidate struct {
+	record.Record
+	batch record.BatchID
+	size  int64
+}
+
+// candidateBytes leaves more than decoding.MaxBytes each to a truncated key and a truncated value.
+const candidateBytes = 3 * decoding.MaxBytes
+
+func newestOf(records []candidate) []candidate {
+	slices.SortStableFunc(records, func(a, b candidate) int {
 		return cmp.Or(cmp.Compare(b.Timestamp, a.Timestamp), cmp.Compare(b.Offset, a.Offset), cmp.Compare(a.Partition, b.Partition))
 	})
 	return records[:min(len(records), newestRecords)]
@@ -69,7 +88,7 @@ type topicSearch struct {
 	*lane
 	topic string
 	seq   uint64 // the batch that is being read
-	found []api.SeenRecord
+	found []candidate
 }
 
 // backwards reads from the open batch on, until it has enough records.
@@ -84,8 +103,7 @@ func (s *topicSearch) backwards() error {
 				return nil
 			}
 			s.seq = info.ID.Seq
-			forgotten := len(info.Ranges) == 0 && info.Records > 0
-			if !forgotten && !slices.ContainsFunc(info.Ranges, func(r record.Range) bool { return r.Topic == s.topic }) {
+			if !mayHave(info, func(topic string) bool { return topic == s.topic }) {
 				continue
 			}
 			if err := s.inBatch(); err != nil {
@@ -126,7 +144,8 @@ func (s *topicSearch) inBlock(b block) error {
 	return s.records(b, func(topic string) bool { return topic == s.topic }, func(rec *record.Record) error {
 		left[rec.Partition]--
 		if left[rec.Partition] < newestRecords {
-			s.found = newestOf(append(s.found, see(rec, s.id(s.seq), glimpseBytes)))
+			part, _ := clip(rec, candidateBytes)
+			s.found = newestOf(append(s.found, candidate{part, s.id(s.seq), rec.Size()}))
 		}
 		return nil
 	})

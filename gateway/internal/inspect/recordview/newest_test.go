@@ -3,6 +3,7 @@ package recordview
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"forebay/internal/api"
@@ -10,11 +11,28 @@ import (
 	"forebay/replicate/state"
 )
 
+func TestDecodedRecordsAreTruncatedOnlyAfterDecoding(t *testing.T) {
+	l := newLog(t, 1)
+	schema := `{"doc":"` + strings.Repeat("x", 2*glimpseBytes) + `"}`
+	l.put("t", keyed("k", `{"schema":`+schema+`,"payload":"`+strings.Repeat("ö", glimpseBytes)+`"}`), keyed("k", `{"schema":`+schema+`,"payload":{"id":1}}`))
+	got, err := New(l).Newest(t.Context(), "t", true)
+	if err != nil || len(got.Records) != 2 {
+		t.Fatal(got, err)
+	}
+	short, long := got.Records[0], got.Records[1].Decoded.Value
+	if text := record.Reveal(short.Decoded.Value.Text); !short.Clipped || short.Decoded.Value.Clipped || short.Decoded.Key != nil || text != `{"id":1}` {
+		t.Errorf("a short payload is %+v", short.Decoded.Value)
+	}
+	if text := record.Reveal(long.Text); !long.Clipped || text != `"`+strings.Repeat("ö", glimpseBytes/2-1) {
+		t.Errorf("a long payload is %+v", long)
+	}
+}
+
 func TestNewestRecordsOfATopic(t *testing.T) {
 	l := newLog(t, 2)
 	l.apply(state.Bases{At: at0, Bases: []record.Base{{Topic: "quiet", TopicID: topicID}}})
 	newest := func(topic string) string {
-		answer, err := New(l).Newest(t.Context(), topic)
+		answer, err := New(l).Newest(t.Context(), topic, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -36,7 +54,7 @@ func TestNewestRecordsOfATopic(t *testing.T) {
 	if got := newest("quiet"); got != "" || l.reads > 4 {
 		t.Errorf("a topic without records has %q, after %d reads in all", got, l.reads)
 	}
-	if _, err := New(l).Newest(t.Context(), "other"); !errors.Is(err, api.ErrNotFound) {
+	if _, err := New(l).Newest(t.Context(), "other", false); !errors.Is(err, api.ErrNotFound) {
 		t.Errorf("an unknown topic: %v", err)
 	}
 }

@@ -19,25 +19,29 @@ type place struct {
 
 const placeFormat = "%d.%d.%d.%d"
 
-// placesAfter reads what formatPlaces writes. "" and "now" stand for the end of the log.
-func placesAfter(text string, logs []Log) ([]place, error) {
-	var places []place
-	if text == "" || text == "now" {
-		for _, l := range logs {
-			places = append(places, place{seq: l.LastSeq() + 1, index: l.AppliedIndex() + 1})
-		}
-		return places, nil
+// placesAfter is parsePlaces, except that "" and "now" stand for the end of the log.
+func placesAfter(text string, logs []Log) (places []place, _ error) {
+	if text != "" && text != "now" {
+		return parsePlaces(text, logs)
 	}
+	for _, l := range logs {
+		places = append(places, place{seq: l.LastSeq() + 1, index: l.AppliedIndex() + 1})
+	}
+	return places, nil
+}
+
+// parsePlaces reads what formatPlaces writes.
+func parsePlaces(text string, logs []Log) (places []place, _ error) {
 	id, lanes, _ := strings.Cut(text, "_")
 	for part := range strings.SplitSeq(lanes, "_") {
 		var p place
 		if _, err := fmt.Sscanf(part, placeFormat, &p.seq, &p.index, &p.parcel, &p.passed); err != nil || p.seq == 0 {
-			return nil, forward.Refuse(api.ErrInvalid, `invalid after parameter: expected "now", or the "next" value of the previous response`)
+			return nil, forward.Refuse(api.ErrInvalid, `invalid after parameter: expected the "next" value of the previous response`)
 		}
 		places = append(places, p)
 	}
 	if id != logID(logs) || len(places) != len(logs) {
-		return nil, forward.Refuse(api.ErrConflict, "this node's log is not the log that you were following: start tailing again")
+		return nil, forward.Refuse(api.ErrConflict, "this node's log is not the log that you were reading: start again")
 	}
 	return places, nil
 }

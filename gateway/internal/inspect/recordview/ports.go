@@ -15,6 +15,8 @@ type Node interface {
 	Logs() ([]Log, error)
 	// Configured returns the sinks, each with the mapping that is in force.
 	Configured() Sinks
+	// Registries returns the settings of the schema registries, by name.
+	Registries() map[string]config.Registry
 }
 
 // Sinks holds the settings of each sink, by name. A pointer changes when its settings do.

@@ -1,5 +1,5 @@
 // Package recordview displays the records in a running node's log. It implements `forebay tail`,
-// `forebay trace`, and the web UI's views of the records in a batch or topic.
+// `forebay trace` with its search, and the web UI's views of the records in a batch or topic.
 //
 // It reads this node's copy of each lane, so it does not need a leader. It changes nothing, does
 // not pin any data in the log, and keeps no state about its clients. Each call holds only one block
@@ -8,14 +8,16 @@
 package recordview
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
+	"time"
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/destinations"
+	"forebay/gateway/internal/inspect/recordview/decoding"
 	"forebay/internal/api"
 	"forebay/internal/record"
 	"forebay/internal/selection"
@@ -30,12 +32,15 @@ const (
 
 // Reader answers questions about records. It is safe for concurrent use.
 type Reader struct {
-	node     Node
-	previews previews
+	node        Node
+	previews    previews
+	lastCatalog atomic.Pointer[decoding.Catalog]
+	// findTime is the constant of that name, except in tests.
+	findTime time.Duration
 }
 
 // New makes a reader. Close it when the node stops.
-func New(node Node) *Reader { return &Reader{node: node} }
+func New(node Node) *Reader { return &Reader{node: node, findTime: findTime} }
 
 // Close releases what the reader keeps of the sinks. Calls may still be running.
 func (r *Reader) Close() { r.previews.close() }
@@ -44,7 +49,7 @@ func (r *Reader) Close() { r.previews.close() }
 var errEnough = errors.New("read limit reached")
 
 // FirstRecords returns the first records of a batch that is cut.
-func (r *Reader) FirstRecords(ctx context.Context, id record.BatchID) (api.BatchRecords, error) {
+func (r *Reader) FirstRecords(ctx context.Context, id record.BatchID, decode bool) (api.BatchRecords, error) {
 	first := api.BatchRecords{Records: []api.SeenRecord{}}
 	logs, err := r.node.Logs()
 	if err != nil {
@@ -54,8 +59,9 @@ func (r *Reader) FirstRecords(ctx context.Context, id record.BatchID) (api.Batch
 		return first, forward.Refuse(api.ErrNotFound, "batch %s has not been cut yet", short(id))
 	}
 	l := newLane(ctx, id.Lane, logs[id.Lane])
+	v := r.viewer(decode)
 	take := func(rec *record.Record) error {
-		first.Records = append(first.Records, see(rec, id, glimpseBytes))
+		first.Records = append(first.Records, v.see(ctx, rec, id, glimpseBytes))
 		if len(first.Records) == firstRecords {
 			return errEnough
 		}
@@ -76,33 +82,6 @@ func (r *Reader) FirstRecords(ctx context.Context, id record.BatchID) (api.Batch
 	}
 	return first, l.failure(err)
 }
-
-// see copies at most room bytes of a record. A long key leaves half of them to the value.
-func see(rec *record.Record, in record.BatchID, room int) api.SeenRecord {
-	seen := api.SeenRecord{Batch: in.String(), Bytes: rec.Size()}
-	clip := func(data []byte, most int) []byte {
-		n := min(len(data), most)
-		room, seen.Clipped = room-n, seen.Clipped || n < len(data)
-		return bytes.Clone(data[:n])
-	}
-	part := *rec
-	part.Key = clip(rec.Key, max(room/2, room-len(rec.Value)))
-	part.Value, part.Headers = clip(rec.Value, room), nil
-	for _, h := range rec.Headers {
-		room -= headerCost
-		if room < 0 {
-			seen.Clipped = true
-			break
-		}
-		key := clip(h.Key, room)
-		part.Headers = append(part.Headers, record.Header{Key: key, Value: clip(h.Value, room)})
-	}
-	seen.Record = api.ShowRecord(part)
-	return seen
-}
-
-// headerCost is the memory that an empty header takes, in bytes.
-const headerCost = 48
 
 // selectionOf returns what a sink gets from a batch. settings is nil if the sink is not configured.
 // A sink that gets only dead letters needs no special case, because the log always has its routes.

@@ -56,9 +56,10 @@ func (r *Reader) Tail(ctx context.Context, q api.TailQuery) (api.Tail, error) {
 			answer.Warnings = append(answer.Warnings, fmt.Sprintf("the log does not contain topic %q yet", q.Topic))
 		}
 	}
+	v := r.viewer(q.Decode)
 	for k, log := range logs {
 		f := follower{
-			lane: newLane(ctx, uint32(k), log), at: &places[k], answer: &answer, chosen: chosen, as: as,
+			lane: newLane(ctx, uint32(k), log), at: &places[k], answer: &answer, chosen: chosen, as: as, viewer: v,
 			room: tailBytes / len(logs), until: time.Now().Add(tailTime / time.Duration(len(logs))),
 		}
 		if err := f.follow(ctx); errors.Is(err, errEnough) {
@@ -79,6 +80,7 @@ type follower struct {
 	answer *api.Tail
 	chosen func(topic string) bool
 	as     *preview // nil without a sink
+	viewer viewer
 	room   int
 	until  time.Time
 }
@@ -158,7 +160,7 @@ func (f *follower) taker(ctx context.Context, wanted func(*record.Record) bool) 
 		if n <= f.at.passed || !wanted(rec) {
 			return nil
 		}
-		seen := see(rec, f.id(f.at.seq), tailRecordBytes)
+		seen := f.viewer.see(ctx, rec, f.id(f.at.seq), tailRecordBytes)
 		if f.as != nil {
 			if err := f.as.try(ctx, rec, &seen); err != nil {
 				return err
@@ -166,6 +168,7 @@ func (f *follower) taker(ctx context.Context, wanted func(*record.Record) bool) 
 		}
 		f.answer.Records, f.at.passed = append(f.answer.Records, seen), n
 		f.room -= recordCost + int(min(seen.Bytes, tailRecordBytes)) + headerCost*len(seen.Headers) + len(seen.Row) + len(seen.Reason)
+		f.room -= decodedSize(seen.Decoded)
 		return f.spent()
 	}
 }

@@ -77,7 +77,7 @@ func TestFirstRecordsAreFewAndShort(t *testing.T) {
 	l.apply(l.block(1, 1, 0), l.cut(), state.Release{Term: 1, Seq: 1, At: at0})
 	l.apply(l.block(50, 10_000, 0), l.cut())
 	for seq, want := range map[uint64]error{1: record.ErrReleased, 2: nil, 3: api.ErrNotFound} {
-		got, err := New(l).FirstRecords(t.Context(), record.BatchID{Seq: seq})
+		got, err := New(l).FirstRecords(t.Context(), record.BatchID{Seq: seq}, false)
 		if !errors.Is(err, want) || (err == nil && (len(got.Records) != firstRecords || len(got.Records[0].Value) != glimpseBytes)) {
 			t.Errorf("batch %d: %d records, %v", seq, len(got.Records), err)
 		}

@@ -23,7 +23,11 @@ const (
 )
 
 // Trace tells what became of a record. The topic may lack its receiver, if only one has it.
-func (r *Reader) Trace(ctx context.Context, id record.RecordID) (api.Trace, error) {
+func (r *Reader) Trace(ctx context.Context, id record.RecordID, decode bool) (api.Trace, error) {
+	return r.trace(ctx, id, r.viewer(decode))
+}
+
+func (r *Reader) trace(ctx context.Context, id record.RecordID, v viewer) (api.Trace, error) {
 	logs, err := r.node.Logs()
 	if err != nil {
 		return api.Trace{}, err
@@ -37,7 +41,7 @@ func (r *Reader) Trace(ctx context.Context, id record.RecordID) (api.Trace, erro
 	for k, log := range logs {
 		if at, ok := log.Position(id.Topic, id.Partition); ok {
 			l := newLane(ctx, uint32(k), log)
-			t := tracer{search: search{lane: l, wanted: id}, position: at, judge: &judge{log: l, settings: r.node.Configured(), id: id}}
+			t := tracer{search: search{lane: l, wanted: id}, position: at, judge: &judge{log: l, settings: r.node.Configured(), viewer: v, id: id}}
 			err := t.trace(ctx, &answer)
 			return answer, err
 		}

@@ -19,7 +19,7 @@ func offset(n int64) record.RecordID { return record.RecordID{Topic: "t", Offset
 // traces compares the state, the batches and the fates of an offset of partition 0.
 func (l *memoryLog) traces(n int64, want string) {
 	l.t.Helper()
-	trace, err := New(l).Trace(l.t.Context(), offset(n))
+	trace, err := New(l).Trace(l.t.Context(), offset(n), false)
 	got := string(trace.State)
 	for _, p := range trace.Passages {
 		got += " [" + api.ShortBatch(p.Batch) + "]"

@@ -2,6 +2,7 @@ package status
 
 import (
 	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/inspect/recordview"
 	"forebay/gateway/internal/node/inforce"
 	"forebay/gateway/internal/node/lanes"
@@ -25,6 +26,8 @@ func (p recordPorts) Configured() recordview.Sinks {
 	}
 	return all
 }
+
+func (p recordPorts) Registries() map[string]config.Registry { return p.inForce.File().Registries }
 
 func (p recordPorts) Logs() ([]recordview.Log, error) {
 	if _, err := p.lanes.At(0); err != nil {

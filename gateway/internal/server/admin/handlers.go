@@ -129,8 +129,16 @@ func serveParkedRecord(parked ParkedStore) endpoint {
 		if err1 != nil || err2 != nil {
 			return nil, invalid("expected a path of the form /api/v1/parked/<lane>/<id>")
 		}
+		decode, err := asksToDecode(r)
+		if err != nil {
+			return nil, err
+		}
 		found, err := parked.ParkedRecord(r.Context(), uint32(lane), id)
-		return api.ShowRecord(found), err
+		shown := api.ShowRecord(found)
+		if node, decodes := parked.(RecordNode); err == nil && decode && decodes {
+			shown.Decoded = node.Records().Decode(r.Context(), &found)
+		}
+		return shown, err
 	}
 }
 

@@ -142,7 +142,7 @@ func parkedRoutes(parked ParkedStore) []Route {
 	}, {
 		// Kafka restricts who reads a record, so this server must not show it to everyone.
 		Pattern: "GET /api/v1/parked/{lane}/{id}", Who: Operators, Summary: "Returns one parked record, including its contents.",
-		Answer: api.Record{}, Serve: serveParkedRecord(parked),
+		Query: []Parameter{decodeParameter()}, Answer: api.Record{}, Serve: serveParkedRecord(parked),
 	}, {
 		Pattern: "POST /api/v1/parked/discard", Summary: "Permanently discards parked records in one lane.",
 		Body: api.Discard{IDs: []uint64{1}}, Answer: api.Discarded{}, Serve: serveDiscard(parked),
