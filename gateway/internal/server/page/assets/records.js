@@ -42,6 +42,41 @@ export function formatted(base64, clipped) {
   return [h('pre.json', {}, visible(json)), h('details.raw', {}, h('summary', {}, 'Raw text'), raw(decoded))];
 }
 
+/**
+ * @typedef {object} DecodedPart
+ * @property {string} [text]
+ * @property {boolean} [clipped]
+ * @property {string} [format]
+ * @property {string} [schemaID]
+ * @property {string} [error]
+ */
+
+/**
+ * @typedef {object} ShownRecord
+ * @property {string | null} key
+ * @property {string | null} value
+ * @property {boolean} [clipped]
+ * @property {number} [bytes]
+ * @property {{key?: DecodedPart, value?: DecodedPart}} [decoded]
+ */
+
+/**
+ * Shows a record's key or value. If the node has decoded it, the raw form is offered below it. If
+ * decoding has failed, the raw form is shown with the reason.
+ * @param {ShownRecord} r
+ * @param {'key' | 'value'} name
+ */
+export function partOf(r, name) {
+  const truncated = name === 'value' && r.clipped && dim(`… (truncated, ${bytes(r.bytes)} in total)`);
+  const { text, clipped, format, schemaID, error } = r.decoded?.[name] ?? {};
+  if (text == null) return [formatted(r[name], r.clipped), truncated, error && h('p', {}, badge('not decoded', 'warning'), ' ', dim(prose(error)))];
+  const source = schemaID ? `${format}, schema ${schemaID}` : format;
+  return [
+    h('pre.json', {}, visible(indentJSON(text) ?? text), clipped && dim('… (truncated)')),
+    h('details.raw', {}, h('summary', {}, `Raw bytes (${source})`), contents(r[name], r.clipped), truncated),
+  ];
+}
+
 export const timestamp = (r) => (r.timestamp > 0 && r.timestamp < 8e15 ? time(r.timestamp, true) : r.timestamp);
 
 /** Is answered() for an answer that holds records. */
@@ -55,21 +90,21 @@ const recordTable = (label, records, withTopic) => h('div.records', {}, table(la
   ['Partition', (r) => r.partition, 'number'],
   ['Offset', recordLink, 'number'],
   ['Timestamp', timestamp, 'number'],
-  ['Key', (r) => formatted(r.key, r.clipped), 'wide'],
-  ['Value', (r) => [formatted(r.value, r.clipped), r.clipped && dim(`… (truncated, ${bytes(r.bytes)} in total)`)], 'wide value-of'],
+  ['Key', (r) => partOf(r, 'key'), 'wide'],
+  ['Value', (r) => partOf(r, 'value'), 'wide value-of'],
   records.some((r) => r.headers.length) && ['Headers', (r) => r.headers.map((pair) => h('div.header', {}, pair.map((part) => contents(part, r.clipped)))), 'wide'],
 ], records, { none: 'No records were found in the log.' }));
 
 const AGAIN_MS = 30000; // a batch never changes, but a request may fail
 
 export function firstRecords(batch) {
-  const answer = polled(`records ${batch.id}`, `batches/${batch.id}/records`, AGAIN_MS);
+  const answer = polled(`records ${batch.id}`, `batches/${batch.id}/records?decode=true`, AGAIN_MS);
   return card('First records', null, forOperators(answer, ({ records }) => recordTable('First records', records, true)));
 }
 
 // The records stay as they are while somebody reads them.
 export function newestRecords(topic) {
-  const answer = polled(`newest ${topic}`, `topics/${encodeURIComponent(topic)}/records`, Infinity);
+  const answer = polled(`newest ${topic}`, `topics/${encodeURIComponent(topic)}/records?decode=true`, Infinity);
   return card('Newest records', button('Refresh', 'the newest records', () => forget('newest ')), forOperators(answer, ({ records, warnings }) => [
     warnings?.map((text) => h('p.lead', {}, badge('warning', 'warning'), ' ', prose(text))),
     recordTable('Newest records', records, false),

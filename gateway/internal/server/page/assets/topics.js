@@ -6,6 +6,7 @@ import { partitionCard } from './intake.js';
 import { polled } from './node.js';
 import { answered, badge, card, dim, empty, facts, few, link, sinkLink, topicLink } from './parts.js';
 import { newestRecords } from './records.js';
+import { searchCard } from './search.js';
 import { Listing, table } from './tables.js';
 import { lookupCard } from './trace.js';
 import { lastRecord, rateOf, trafficFacts } from './traffic.js';
@@ -36,7 +37,7 @@ export function topicCard(sink = '') {
 }
 
 export function topicsView(update, name, place) {
-  if (!name) return topicCard();
+  if (!name) return [searchCard(''), topicCard()];
   const answer = polled(`topic ${name}`, `page/topics?topic=${encodeURIComponent(name)}`);
   const topic = answer.data?.rows[0];
   return [
@@ -46,6 +47,6 @@ export function topicsView(update, name, place) {
       topic.partitions > 0 && ['Partitions', [count(topic.partitions), topic.troubled > 0 && h('span', {}, ', ', badge(`${count(topic.troubled)} not being consumed`, 'error'))]],
       ['Sinks', sinksOf(topic, Infinity)],
     ]) : empty('The log does not contain this topic.')))),
-    topic && [lookupCard(name, place), newestRecords(name), topic.partitions > 0 && partitionCard(name)],
+    topic && [searchCard(name), lookupCard(name, place), newestRecords(name), topic.partitions > 0 && partitionCard(name)],
   ];
 }

@@ -4,11 +4,14 @@ import { h } from './dom.js';
 import { bytes, time, words } from './format.js';
 import { forget, polled } from './node.js';
 import { badge, batchLink, card, dim, facts, prose, recordPath, sinkLink, worstFirst } from './parts.js';
-import { contents, forOperators, formatted, timestamp } from './records.js';
+import { contents, forOperators, partOf, timestamp } from './records.js';
 import { Listing, table } from './tables.js';
 
 const TONES = { written: 'good', redriven: 'good', waiting: 'warning', unknown: 'warning', parked: 'error', dropped: 'error', refused: 'error', deadLetter: 'error' };
-const toneOf = (s) => TONES[s.fate] ?? 'plain';
+
+/** @param {{fate: string}} s */
+export const toneOfFate = (s) => TONES[s.fate] ?? 'plain';
+
 const AS = { deadLetter: 'As a dead letter in batch', redriven: 'Redriven in batch' };
 const listing = new Listing();
 
@@ -20,19 +23,19 @@ function passage({ batch, cutAt, as, record: r, sinks }) {
       r && ['Timestamp', timestamp(r)], r && ['Size', bytes(r.bytes)],
     ]),
     r && h('div.contents', {}, facts([
-      ['Key', formatted(r.key, r.clipped)], ['Value', [formatted(r.value, r.clipped), r.clipped && dim('… (truncated)')]],
+      ['Key', partOf(r, 'key')], ['Value', partOf(r, 'value')],
       ...r.headers.map((pair) => ['Header', h('div.header', {}, pair.map((part) => contents(part, r.clipped)))]),
     ])),
     table('Outcomes', [
       ['Sink', (s) => sinkLink(s.sink), null, (s) => s.sink],
-      ['Outcome', (s) => badge(s.fate, toneOf(s)), null, (s) => words(s.fate)],
+      ['Outcome', (s) => badge(s.fate, toneOfFate(s)), null, (s) => words(s.fate)],
       ['Detail', (s) => prose(s.detail), 'wide'],
-    ], worstFirst(sinks.filter((s) => s.fate !== 'notRouted'), toneOf), { listing, key: (s) => s.sink, none: 'No sink receives this record.' }),
+    ], worstFirst(sinks.filter((s) => s.fate !== 'notRouted'), toneOfFate), { listing, key: (s) => s.sink, none: 'No sink receives this record.' }),
     others > 0 && others < sinks.length && h('p.aside.rest', {}, 'The other sinks do not receive this topic.'));
 }
 
 function found(topic, partition, offset) {
-  const path = `trace/${[topic, partition, offset].map(encodeURIComponent).join('/')}`;
+  const path = `trace/${[topic, partition, offset].map(encodeURIComponent).join('/')}?decode=true`;
   // A search may be long, so it is repeated only on request.
   return forOperators(polled(path, path, Infinity), (trace) => [
     h('p.lead', { role: 'status' }, h('strong', {}, `Offset ${offset} in partition ${partition}: `), prose(trace.detail)),
