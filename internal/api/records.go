@@ -116,7 +116,7 @@ const (
 	MaxSearchLimit     = 100
 )
 
-// SearchQuery holds the parameters of /api/v1/search. Key or Where must be set.
+// SearchQuery holds the parameters of /api/v1/search. Without Key and Where, every record matches.
 type SearchQuery struct {
 	Key, Where, Topic string
 	// Since and Until select batches by the time of their cut. The zero time sets no bound.

@@ -75,7 +75,7 @@ func recordRoutes(node Node) []Route {
 	}, {
 		Pattern: "GET /api/v1/search", Who: Operators, Summary: "Searches one section of the log by key or expression, newest records first, and traces each match.",
 		Query: []Parameter{
-			{"key", "4711", `Matches the whole key or any of its fields. A JSON object matches several fields. Either "key" or "where" is required.`},
+			{"key", "4711", `Matches the whole key or any of its fields. A JSON object matches several fields. Without "key" and "where", every record matches.`},
 			{"where", "offset>0", "An expression that must be true for the record."},
 			{"topic", "clicks", "Restricts the search to this topic."},
 			{"since", "2026-01-31T12:00:00Z", "Restricts the search to the batches that were cut at or after this time, in RFC 3339 format."},
@@ -167,9 +167,6 @@ func serveTrace(r *http.Request, records RecordReader, decode bool) (any, error)
 func serveSearch(r *http.Request, records RecordReader, decode bool) (_ any, err error) {
 	query := r.URL.Query()
 	q := api.SearchQuery{Key: query.Get("key"), Where: query.Get("where"), Topic: query.Get("topic"), After: query.Get("after"), Decode: decode}
-	if q.Key == "" && q.Where == "" {
-		return nil, invalid("a search requires a key or an expression")
-	}
 	q.Limit, err = strconv.Atoi(cmp.Or(query.Get("limit"), strconv.Itoa(api.DefaultSearchLimit)))
 	if err != nil || q.Limit < 1 || q.Limit > api.MaxSearchLimit {
 		return nil, invalid(fmt.Sprintf("limit must be an integer from 1 to %d", api.MaxSearchLimit))

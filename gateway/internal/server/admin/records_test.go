@@ -108,7 +108,7 @@ func TestSearchingAndDecodingAreCheckedBeforeTheLogIsRead(t *testing.T) {
 		}
 	}
 	for _, path := range []string{
-		"search", "search?key=1&limit=0", "search?key=1&limit=101", "search?key=1&since=yesterday",
+		"search?key=1&limit=0", "search?key=1&limit=101", "search?key=1&since=yesterday",
 		"search?key=1&since=2026-01-02T00:00:00Z&until=2026-01-01T00:00:00Z", "tail?decode=avro", "parked/0/1?decode=avro",
 	} {
 		if code := getWithToken(t.Context(), handler, path, "change"); code != http.StatusBadRequest {
