@@ -4,7 +4,7 @@ import { h, render } from './dom.js';
 import { count, plural } from './format.js';
 import { ask, hasToken, refresh, setToken } from './node.js';
 import { facts, prose } from './parts.js';
-import { contents, formatted } from './records.js';
+import { contents, partOf } from './records.js';
 
 const dialog = document.getElementById('dialog');
 const notice = document.getElementById('done');
@@ -173,13 +173,13 @@ export const discard = (p) => confirm({
 });
 
 export const recordFacts = (r) => [
-  ['Key', formatted(r.key)], ['Value', formatted(r.value)], ...r.headers.map(([name, value]) => ['Header', [contents(name), contents(value)]]),
+  ['Key', partOf(r, 'key')], ['Value', partOf(r, 'value')], ...r.headers.map(([name, value]) => ['Header', [contents(name), contents(value)]]),
 ];
 
 export const showParked = (p) => confirm({
   title: `Parked record ${p.lane}-${p.id}`, verb: 'Show',
   text: `Read ${recordName(p)} from the log, and show its key, value and headers.`,
-  run: async (request) => facts(recordFacts(await request(`parked/${p.lane}/${p.id}`))),
+  run: async (request) => facts(recordFacts(await request(`parked/${p.lane}/${p.id}?decode=true`))),
 });
 
 export const transfer = (lane, candidates) => confirm({
