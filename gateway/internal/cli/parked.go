@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -87,13 +88,14 @@ func (p *program) parkedShowCommand() *cobra.Command {
 	var (
 		r    remote
 		lane laneFlag
+		form recordForm
 	)
 	c := &cobra.Command{
 		Use:   "show ID",
 		Short: "Print the contents of a parked record",
 		Long: `Prints the topic, partition, offset, timestamp, key, headers and value of one
 parked record. Use it to find out why the sink refused the record. It changes
-nothing.
+nothing. On a terminal, keys and values that have a schema are decoded.
 
 Specify the ID as "forebay parked list" shows it, such as 7, or 2-7 for record 7
 of lane 2. If node.token is set, provide the token in FOREBAY_TOKEN or with
@@ -109,14 +111,22 @@ of lane 2. If node.token is set, provide the token in FOREBAY_TOKEN or with
 			if err != nil {
 				return err
 			}
-			found, err := r.client().ParkedRecord(c.Context(), ids[0].Lane, ids[0].At)
-			if err != nil {
+			if err := form.check(); err != nil {
+				return err
+			}
+			read := r.client().ParkedRecord
+			if form.decodes(r.output == outputTable && terminal.IsTerminal(p.rawOut)) {
+				read = r.client().DecodedParkedRecord
+			}
+			found, err := read(c.Context(), ids[0].Lane, ids[0].At)
+			if err := cmp.Or(err, form.verify(&found)); err != nil {
 				return err
 			}
 			return r.output.write(p.out, found, func(t *terminal.Table) { recordTable(t, found) })
 		},
 	}
 	r.register(p, c)
+	form.register(c)
 	c.Flags().Var(&lane, "lane", "`LANE` to use if the ID does not include one")
 	return c
 }
@@ -128,15 +138,16 @@ func recordTable(t *terminal.Table, r api.Record) {
 		}
 		return strconv.Quote(string(b))
 	}
+	decoded := cmp.Or(r.Decoded, new(api.Decoded))
 	t.Row("topic", r.Topic)
 	t.Row("partition", r.Partition)
 	t.Row("offset", r.Offset)
 	t.Row("timestamp", r.Timestamp)
-	t.Row("key", quoted(r.Key))
+	t.Row("key", decodedText(decoded.Key, quoted(r.Key)))
 	for _, h := range r.Headers {
 		t.Row("header", quoted(h[0])+" = "+quoted(h[1]))
 	}
-	t.Row("value", quoted(r.Value))
+	t.Row("value", decodedText(decoded.Value, quoted(r.Value)))
 }
 
 // parkedFlags select the records of a command that takes IDs or --all.

@@ -131,9 +131,8 @@ func TestAPipeReceivesRawRecordsUnlessItAsksForDecoding(t *testing.T) {
 			t.Errorf("%s prints %s", line, out)
 		}
 	}
-	if parked, err := d.client.DecodedParkedRecord(t.Context(), 0, 1); err != nil || parked.Decoded.Key.Text != `{"id":4713}` || parked.Decoded.Value.Error == "" {
-		t.Errorf("the parked record is %+v (%v)", parked.Decoded, err)
-	}
+	d.expect("parked show 1", exitOK, `key +"\\x00`)
+	d.expect("parked show 1 --decode", exitOK, `key +\{"id":4713\}\nvalue +"\\x00.*not decoded`)
 
 	raw, decoded := d.tail("-n 2"), d.tail("-n 2 --decode")
 	d.produceOrder(4711, d.orderValue(4711))
