@@ -29,6 +29,9 @@ func NamingOf(sink *config.Sink) Naming {
 	return ""
 }
 
+// IsPattern reports whether the sink may have several tables.
+func (n Naming) IsPattern() bool { return strings.Contains(string(n), "{") }
+
 // IsKnown reports whether a record's topic determines its table. Otherwise only the records can show
 // which topics share a table.
 func (n Naming) IsKnown() bool { return n != "" && !strings.Contains(n.tableOf(""), "{") }

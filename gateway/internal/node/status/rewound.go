@@ -1,10 +1,9 @@
 package status
 
 import (
-	"strings"
-
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/delivery/topictables"
 	"forebay/internal/readback"
 )
 
@@ -21,10 +20,5 @@ func cannotFindRepeats(file *config.File, name string) bool {
 		kind := file.Sinks[name].Kind()
 		return kind == "iceberg" || kind == "clickhouse"
 	}
-	return sink.Repair.Table.Mode() != readback.Replaces && hasTablePattern(sink.Destination())
-}
-
-// hasTablePattern ignores the path of an SQLite database, which ends at a "#".
-func hasTablePattern(destination string) bool {
-	return strings.Contains(destination[strings.LastIndex(destination, "#")+1:], "}")
+	return sink.Repair.Table.Mode() != readback.Replaces && topictables.NamingOf(new(file.Sinks[name])).IsPattern()
 }
