@@ -10,6 +10,7 @@ package api
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -27,6 +28,8 @@ var (
 	ErrConflict  = errors.New("conflict with the current state") // 409
 	ErrNotLeader = errors.New("service unavailable")             // 503
 	ErrInvalid   = errors.New("invalid argument")                // 400
+	// ErrNothingToDo is a conflict in which a command does not apply to its sink.
+	ErrNothingToDo = fmt.Errorf("%w: nothing to do", ErrConflict)
 )
 
 // Status is the response of /api/v1/status. Later releases may add fields, but never rename them.
@@ -480,6 +483,8 @@ type AcceptCluster struct {
 // Problem is the body of every error response.
 type Problem struct {
 	Error string `json:"error"`
+	// NothingToDo is true if a rewind or a backfill was rejected because it selects none of the sink's records.
+	NothingToDo bool `json:"nothingToDo,omitempty"`
 	// Known contains the items that could be retrieved if a list is incomplete.
 	Known json.RawMessage `json:"known,omitempty"`
 }

@@ -14,7 +14,7 @@ import (
 // keepBytes bounds the memory that a FieldReader keeps from one record to the next.
 const keepBytes = 1 << 20
 
-// FieldReader decodes keys and values of any format into typed fields. It is for package mapping. A
+// FieldReader decodes keys and values of any format into typed fields. It is for Forebay's own use. A
 // nested value becomes JSON in which decimals are numbers, times are text and bytes are base64.
 //
 // The fields share the memory of the payload and of the FieldReader, and are valid until Reset. One

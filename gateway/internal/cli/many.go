@@ -28,6 +28,8 @@ type manySinks[R any] struct {
 
 	// The remaining fields are optional.
 
+	// needsOne makes the command fail if it skips every sink.
+	needsOne bool
 	// isUrgent selects the sinks that go first.
 	isUrgent func(sink string) bool
 	// check runs for every sink before act runs for any, and nothing is changed unless all sinks pass.
@@ -146,6 +148,9 @@ func (m manySinks[R]) run(p *program, c *cobra.Command) error {
 		} else {
 			report.failure += ": " + strings.Join(failed, ", ")
 		}
+	} else if m.needsOne && len(results.Sinks) == 0 {
+		report.failure = "nothing was changed, because the command applies to none of the selected sinks"
+		results.firstFailure = errors.New(report.failure)
 	}
 	return report.print(p, c)
 }

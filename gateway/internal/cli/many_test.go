@@ -248,3 +248,16 @@ func TestTheReportOfSixtySinksFitsOneScreen(t *testing.T) {
 		}
 	}
 }
+
+func TestARewindOfSeveralSinksSkipsThoseWithoutTheTopic(t *testing.T) {
+	t.Parallel()
+	d := auditHarness{newHarness(t)}
+	d.produce(0, "1", "2")
+	d.run(d.tableSinks("shop_a") + strings.Replace(d.tableSinks("shop_b"), "refused =", "topics = ['web:posts']\nrefused =", 1) +
+		fmt.Sprintf("[receivers.web.http]\nlisten = %q\ntopics = ['posts']\n", freeAddress(t)))
+	d.awaitSinks("idle", 2, "shop_a", "shop_b")
+	d.exec("UPDATE shop_a SET n = 0")
+	d.expect(exitFailure, "sinks rewind shop_* --to oldest --topic klicks --apply", "applies to none of the selected sinks")
+	d.expect(exitOK, "sinks rewind shop_* --to oldest --topic clicks --apply", "sink shop_b has not received topic clicks")
+	d.wantSums(map[string]int{"shop_a": 3})
+}

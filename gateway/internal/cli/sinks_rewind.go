@@ -55,6 +55,9 @@ rows have been rewritten. If records or rows would be lost, it fails before
 changing anything. If it is interrupted, run it again. --apply also repairs an
 Iceberg upsert, where no rows need to be deleted.
 
+With --topic, only the records of that topic are checked, deleted and
+redelivered, so the sink's other tables stay unchanged.
+
 Without --apply, the command prints the offsets that will be redelivered and,
 for a table, the SQL statement that deletes their rows. Run that statement,
 correct the mapping, and resume the sink. Until you resume it, you can cancel
@@ -74,6 +77,9 @@ used a mapping, run "forebay config history".`,
   # Repair a table, starting at the first batches of an incorrect mapping
   forebay sinks rewind orders --to 0-42,1-40 --apply
 
+  # Repair only one table of a sink that has a table for each topic
+  forebay sinks rewind shop --to 2h --topic shop.public.orders --apply
+
   # Preview the repair of all sinks whose names start with shop_
   forebay sinks rewind 'shop_*' --to 90m --apply --dry-run
 
@@ -88,8 +94,8 @@ used a mapping, run "forebay config history".`,
 				return usageError{fmt.Errorf("--to: %w", err)}
 			}
 			acceptsAny := len(order.Accept) > 0 || order.AcceptMissing || order.AcceptRefusals
-			if order.Undo && (f.apply || order.WithRefused || acceptsAny) {
-				return usageError{errors.New("--undo cannot be used with --apply, --with-refused, --accept, --accept-missing or --accept-refusals")}
+			if order.Undo && (f.apply || order.WithRefused || acceptsAny || len(order.Topics) > 0) {
+				return usageError{errors.New("--undo cannot be used with --apply, --topic, --with-refused, --accept, --accept-missing or --accept-refusals")}
 			}
 			return p.rewind(c, &f, args)
 		},

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -52,12 +53,16 @@ func rewindEach[R api.SinkRewound | api.SinkRepaired](
 			if err := m.appliesTo(sink); err != nil {
 				return none, err
 			}
-			return send(ctx, sink, order, progress)
+			result, err := send(ctx, sink, order, progress)
+			if rejected, ok := errors.AsType[*apiclient.AnswerError](err); ok && rejected.NothingToDo {
+				return none, skipError(rejected.Message)
+			}
+			return result, err
 		}
 	}
 	command := manySinks[R]{
 		sinks: m.sinks, output: m.remote.output, dryRun: m.order.DryRun, showAll: m.all,
-		act: step(m.order), commandFor: m.commandFor,
+		act: step(m.order), commandFor: m.commandFor, needsOne: !m.order.Undo,
 		isUrgent: func(sink string) bool { return m.unfinishedCommand(sink) != "" },
 		warnings: func(result R) []string { return asRepair(result).Warnings },
 		lines: func(t *terminal.Table, results []R, view sinkView) {

@@ -46,6 +46,7 @@ func (r *rewindReport) repairedLines(t *terminal.Table, deleted int64) {
 	} else {
 		t.Wrapped("", fmt.Sprintf("sink %s was repaired from %s onward: %s deleted, %s redelivered", r.Sink, cmp.Or(r.From, r.To), rows, records))
 	}
+	r.topicsLine(t)
 	r.refusedLines(t)
 	if r.DryRun {
 		r.expiryLine(t)
@@ -69,11 +70,13 @@ func (r *rewindReport) rewoundLines(t *terminal.Table) {
 		t.Wrapped("", fmt.Sprintf("sink %s %s back at %s, and remains paused", r.Sink, is, r.To))
 	case r.From != "":
 		t.Wrapped("", fmt.Sprintf("sink %s %s paused and set to backfill from %s in Kafka", r.Sink, is, r.From))
+		r.topicsLine(t)
 		t.Line("to be redelivered: up to %s", display.Count(int(r.Records), "record"))
 		r.expiryLine(t)
 		r.partitionLines(t)
 	default:
 		t.Wrapped("", fmt.Sprintf("sink %s %s paused and rewound to %s", r.Sink, is, r.To))
+		r.topicsLine(t)
 		r.comesAgainLines(t)
 		r.partitionLines(t)
 	}
@@ -90,6 +93,12 @@ func (r *rewindReport) rewoundLines(t *terminal.Table) {
 		t.Wrapped("", fmt.Sprintf("To resume delivery, run `%s`", r.Next))
 	default:
 		t.Wrapped("", fmt.Sprintf("Correct the mapping if necessary, and then run `%s`", r.Next))
+	}
+}
+
+func (r *rewindReport) topicsLine(t *terminal.Table) {
+	if len(r.Topics) > 0 {
+		t.Wrapped("only these topics: ", strings.Join(r.Topics, ", "))
 	}
 }
 

@@ -228,7 +228,7 @@ func (c *Client) refusal(answer *http.Response) error {
 	if err != nil || json.Unmarshal(text, &problem) != nil || problem.Error == "" {
 		return c.notANode(answer, text)
 	}
-	return &AnswerError{Status: answer.StatusCode, Message: problem.Error}
+	return &AnswerError{Status: answer.StatusCode, Message: problem.Error, NothingToDo: problem.NothingToDo}
 }
 
 // notANode is the error for an answer that is not a node's, or for a node that wants TLS.
@@ -247,6 +247,8 @@ func (c *Client) notANode(answer *http.Response, text []byte) error {
 type AnswerError struct {
 	Status  int
 	Message string
+	// NothingToDo is that of [api.Problem].
+	NothingToDo bool
 }
 
 func (e *AnswerError) Error() string { return e.Message }

@@ -38,6 +38,10 @@ func conflict(format string, args ...any) error {
 	return forward.Refuse(api.ErrConflict, format, args...)
 }
 
+func nothingToDo(format string, args ...any) error {
+	return forward.Refuse(api.ErrNothingToDo, format, args...)
+}
+
 // all asks the lanes in their order, and stops at the first error. So a resume, which also begins
 // with lane 0, always meets an interrupted rewind.
 func (s Sink) all(ctx context.Context, q Request) (lanes []Answer, err error) {
@@ -126,7 +130,7 @@ func (s Sink) look(ctx context.Context, order command) (q Request, lanes []Answe
 	case order.backfills():
 		err = checkBackfill(order, lanes)
 	case !slices.ContainsFunc(lanes, func(l Answer) bool { return l.From < l.Cursor || l.HalfSent || holds(l) }):
-		err = conflict("%s", sentences(
+		err = nothingToDo("%s", sentences(
 			fmt.Sprintf("nothing to rewind: from %s onward, the log contains no batch that sink %s has received.", order.To, s.Name),
 			sentences(warningsOf(lanes)...)))
 	}
@@ -158,7 +162,7 @@ func checkBackfill(c command, lanes []Answer) error {
 		return errUnchanged(fmt.Sprintf("%s To backfill anyway and accept the loss of those records, run %s.", why, c.accepting(api.RiskRecords)))
 	}
 	if !slices.ContainsFunc(lanes, func(l Answer) bool { return l.Records > 0 || holds(l) || l.Kafka.Split }) {
-		return conflict("nothing to backfill: from %s onward, Kafka has no record that sink %s has already processed", c.From, c.sink)
+		return nothingToDo("nothing to backfill: from %s onward, Kafka has no record that sink %s has already processed", c.From, c.sink)
 	}
 	return nil
 }

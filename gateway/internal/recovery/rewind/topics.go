@@ -71,9 +71,13 @@ func sharersOf(lanes []Answer) []string {
 // any topic.
 func checkTopics(c command, lanes []Answer) (leavesOut bool, _ error) {
 	selected, others := splitTopics(lanes)
+	reject := conflict
+	if len(selected) == 0 {
+		reject = nothingToDo
+	}
 	for _, selector := range c.Topics {
 		if !slices.ContainsFunc(selected, selection.Selects([]string{selector})) {
-			return false, conflict("sink %s has not received topic %s; its topics are: %s", c.sink, selector, listTopics(slices.Concat(selected, others)))
+			return false, reject("sink %s has not received topic %s; its topics are: %s", c.sink, selector, listTopics(slices.Concat(selected, others)))
 		}
 	}
 	return len(others) > 0, nil

@@ -51,7 +51,7 @@ func withBody[T any](serve func(r *http.Request, body T) (any, error)) endpoint 
 func invalid(words string) error { return fmt.Errorf("%w: %s", api.ErrInvalid, words) }
 
 func fail(w http.ResponseWriter, err error) {
-	answer(w, statusOf(err), api.Problem{Error: api.OneLine(err)})
+	answer(w, statusOf(err), api.Problem{Error: api.OneLine(err), NothingToDo: errors.Is(err, api.ErrNothingToDo)})
 }
 
 func statusOf(err error) int {
