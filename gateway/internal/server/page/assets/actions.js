@@ -1,12 +1,12 @@
 // The dialogs. Nothing is changed without one, and the safe button has the focus.
 
-import { h, render } from './dom.js';
+import { fieldText, h, render } from './dom.js';
 import { count, plural } from './format.js';
 import { ask, hasToken, refresh, setToken } from './node.js';
 import { facts, prose } from './parts.js';
 import { contents, partOf } from './records.js';
 
-const dialog = document.getElementById('dialog');
+const dialog = document.querySelector('dialog');
 const notice = document.getElementById('done');
 const NOTICE_MS = 8000;
 
@@ -28,14 +28,14 @@ const TOKEN_HINT = 'The browser stores the token until you close this tab.';
  * Asks, then calls run(request, form). request is ask() with the token. What run returns is shown
  * as a notice, or in the dialog if it is a tree. A function is called to open the next dialog.
  */
-export function confirm({ title, text, verb, danger, fields, run }) {
+export function confirm({ title, text, verb, danger = false, fields = null, run }) {
   const key = ++openings;
   const now = { busy: false, failure: '', result: null, needsToken: !hasToken() };
   const onsubmit = async (event) => {
     event.preventDefault();
     if (now.busy) return;
     const form = new FormData(event.target);
-    const typed = form.get('token')?.trim();
+    const typed = fieldText(event.target, 'token');
     draw({ busy: true, failure: '' });
     try {
       const result = await run((path, body, options) => ask(path, { body, withToken: typed || undefined, ...options }), form);
@@ -58,7 +58,7 @@ export function confirm({ title, text, verb, danger, fields, run }) {
       if (error.status === 401) failure = typed || hasToken() ? 'The token does not match node.token.' : 'This action requires the token in node.token.';
       draw({ busy: false, failure, needsToken: now.needsToken || refused });
       if (key !== openings || !dialog.open) tell(`${verb} failed: ${failure}`);
-      else if (refused) dialog.querySelector('[name=token]').select();
+      else if (refused) dialog.querySelector('form').token.select();
     }
     refresh();
   };
@@ -83,7 +83,7 @@ dialog.addEventListener('close', () => dialog.open || render(dialog));
 
 export function editToken() {
   const use = (value) => { setToken(value); dialog.close(); };
-  render(dialog, h('form', { key: ++openings, onsubmit: (event) => { event.preventDefault(); use(new FormData(event.target).get('token').trim()); } },
+  render(dialog, h('form', { key: ++openings, onsubmit: (event) => { event.preventDefault(); use(fieldText(event.target, 'token')); } },
     h('h2', { id: 'dialog-title' }, 'Token'),
     h('p', { id: 'dialog-text' }, `${hasToken() ? 'A' : 'No'} token is stored in this tab. The token in node.token lets you make changes and see the contents of records, including those quoted in error messages.`),
     tokenField('New token', TOKEN_HINT),

@@ -147,8 +147,8 @@ function chart(history, spec) {
     made.histogram);
 }
 
-/** The history of the chosen span, for all sinks or for one. */
-export function history(sink = '') {
+// The history of the chosen span, for all sinks or for one.
+function historyOf(sink = '') {
   return polled(`history ${sink}`, `page/history?span=${span.name}&sink=${encodeURIComponent(sink)}`, span.everyMs);
 }
 
@@ -156,7 +156,7 @@ export function history(sink = '') {
 export function timelines(title, charts, sink) {
   const spans = h('div.choice', { role: 'group', 'aria-label': 'Time range' }, SPANS.map((s) => (
     h('button', { 'aria-pressed': String(s === span), onclick: () => { span = s; redraw(); } }, s.label))));
-  return card(title, spans, answered(history(sink), (data) => charts.map((spec) => chart(data, spec))));
+  return card(title, spans, answered(historyOf(sink), (data) => charts.map((spec) => chart(data, spec))));
 }
 
 export const INPUT = {

@@ -33,6 +33,9 @@ export function render(parent, ...trees) {
   patchChildren(parent, flatten(trees));
 }
 
+/** Returns the trimmed text of a form's field, or '' if the form has no such field. */
+export const fieldText = (form, name) => String(new FormData(form).get(name) ?? '').trim();
+
 const shown = new WeakMap(); // the tree that each element shows
 
 // A child is known by its key, or else by its tag and its place among those like it.

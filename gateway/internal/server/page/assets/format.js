@@ -12,7 +12,7 @@ export const sum = (items, of) => items.reduce((total, item) => total + (of(item
 
 export function short(n) {
   if (n == null) return UNKNOWN;
-  const [size, unit] = [[1e9, 'G'], [1e6, 'M'], [1e3, 'k']].find(([at]) => n >= at) ?? [1, ''];
+  const [unit, size] = Object.entries({ G: 1e9, M: 1e6, k: 1e3 }).find(([, at]) => n >= at) ?? ['', 1];
   return threeDigits(n / size) + unit;
 }
 
@@ -51,7 +51,7 @@ export function time(at, withMillis = false) {
   return day + clock(t) + (withMillis ? `.${pad(t.getMilliseconds(), 3)}` : '');
 }
 
-export const between = (from, to) => (from && to ? Math.max(new Date(to) - new Date(from), 0) / 1000 : null);
+export const between = (from, to) => (from && to ? Math.max(Date.parse(to) - Date.parse(from), 0) / 1000 : null);
 
 /** A batch's name without leading zeros, as the commands take it. */
 export const batchName = (id) => id.replace(/-0+(?=\d)/, '-');

@@ -125,7 +125,7 @@ export function gapsView(update) {
 export function parkedView(update) {
   const sinks = sinksOf(update).filter((s) => s.parked > 0);
   const name = (p) => `${p.lane}-${p.id}`;
-  const rowActions = (p) => [['Show', showParked], ['Redrive', redrive], ['Discard', discard]]
+  const rowActions = (p) => Object.entries({ Show: showParked, Redrive: redrive, Discard: discard })
     .map(([verb, act]) => button(verb, `parked record ${name(p)}`, () => act(p)));
   return [
     sinks.length > 0 && card('Sinks with parked records', `${bytes(update.room.parked)} of ${bytes(update.room.maxParked)}`, table('Sinks with parked records', [

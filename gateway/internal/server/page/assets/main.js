@@ -3,7 +3,7 @@
 import { editToken, tokenField } from './actions.js';
 import { batchesView } from './batches.js';
 import { clusterView } from './cluster.js';
-import { h, render } from './dom.js';
+import { fieldText, h, render } from './dom.js';
 import { plural, time } from './format.js';
 import { intakeView } from './intake.js';
 import { gapsView, logView, parkedView } from './log.js';
@@ -14,6 +14,7 @@ import { codeOf, collapseProblems, problemList } from './problems.js';
 import { sinksView } from './sinks.js';
 import { topicsView } from './topics.js';
 
+/** @type {[path: string, name: string, view: Function][]} */
 const VIEWS = [
   ['', 'Overview', overview], ['intake', 'Ingestion', intakeView], ['topics', 'Topics', topicsView], ['batches', 'Batches', batchesView],
   ['sinks', 'Sinks', sinksView], ['log', 'Log', logView], ['gaps', 'Gaps', gapsView], ['parked', 'Parked', parkedView], ['cluster', 'Cluster', clusterView],
@@ -27,14 +28,14 @@ function route() {
   try {
     return { path, name, view, item: decodeURIComponent(item), place };
   } catch {
-    return { path };
+    return { path, name, view: null, item: '', place };
   }
 }
 
 function signIn() {
   const onsubmit = (event) => {
     event.preventDefault();
-    setToken(new FormData(event.target).get('token').trim());
+    setToken(fieldText(event.target, 'token'));
   };
   return h('div.narrow', { key: 'sign in' }, card('This node requires a token', null, h('form', { onsubmit },
     tokenField('Token', 'Enter the value of node.readToken for read-only access, or node.token for full access. The browser stores the token until you close this tab.'),

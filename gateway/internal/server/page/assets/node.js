@@ -13,8 +13,11 @@ let changed = () => {};
 /** Asks for the page to be drawn again. */
 export const redraw = () => changed();
 
-/** Reads or writes a browser's store. Some browsers refuse that, and the value is then not kept. */
-export function stored(store, name, value) {
+/**
+ * Reads or writes a browser's store. Some browsers refuse that, and the value is then not kept.
+ * @param {'localStorage' | 'sessionStorage'} store
+ */
+export function stored(store, name, value = null) {
   try {
     if (value) window[store].setItem(name, value);
     else if (value === '') window[store].removeItem(name);
@@ -39,7 +42,7 @@ export function setToken(value) {
 // A header takes bytes, and the node compares those of UTF-8.
 const asBytes = (text) => String.fromCharCode(...new TextEncoder().encode(text));
 
-async function send(path, { body, withToken = token, signal = AbortSignal.timeout(REQUEST_MS) }) {
+async function send(path, { body = null, withToken = token, signal = AbortSignal.timeout(REQUEST_MS) }) {
   const headers = withToken ? { Authorization: `Bearer ${asBytes(withToken)}` } : {};
   const post = body && { method: 'POST', body: JSON.stringify(body), headers: { ...headers, 'Content-Type': 'application/json' } };
   const response = await fetch(`api/v1/${path}`, { headers, signal, cache: 'no-store', ...post });
@@ -139,7 +142,7 @@ export async function follow(onChange) {
     const abort = new AbortController();
     let ended = false;
     const interrupted = new Promise((resolve) => {
-      endStream = () => { ended = true; abort.abort(); resolve(); };
+      endStream = () => { ended = true; abort.abort(); resolve(null); };
     });
     if (document.hidden) {
       await interrupted;

@@ -1,7 +1,7 @@
 // What a sink is configured to do: its destination, its topics, its mapping and its columns.
 
 import { h } from './dom.js';
-import { count, sum } from './format.js';
+import { plural, sum } from './format.js';
 import { polled } from './node.js';
 import { answered, badge, card, dim, facts, few, sinkLink } from './parts.js';
 import { Listing, table } from './tables.js';
@@ -69,7 +69,7 @@ function mappingCard({ name, mapping, columns }, lanes) {
       ['Value', (c) => (c.value ? code(c.value) : dim(SOURCES[c.from])), 'wide', (c) => c.value],
       all.some((c) => c.type || c.unit) && ['Type', (c) => [c.type, c.unit && `in ${c.unit}`].filter(Boolean).join(', '), null, (c) => c.type],
       all.some((c) => c.findings) && ['Notes', (c) => c.findings && badge(c.findings, 'warning'), null, (c) => c.findings],
-    ], rows.toSorted((a, b) => Boolean(b.findings) - Boolean(a.findings)), { listing, key: (c) => c.name }),
+    ], rows.toSorted((a, b) => Number(b.findings !== '') - Number(a.findings !== '')), { listing, key: (c) => c.name }),
     byName && !all.length && h('p.empty', {}, 'The columns will be listed after the sink has written its first rows.'),
     unused.length > 0 && h('p.lead.rest', {}, 'Fields that have no column: ', few(unused, 20)));
 }

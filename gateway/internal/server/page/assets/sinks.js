@@ -78,7 +78,7 @@ const noteOf = (s) => s.lastError || (s.state !== 'backfilling' && rewindNote(s)
 const troubleOf = (s) => (s.state === 'running' && (s.codes.length > 0 || s.parked > 0 || writesNothing(s) || auditWarns(s)) ? 'warning' : toneOf(s.state));
 
 // Of the sinks without trouble, those whose records have stopped come first.
-const ranked = (update) => worstFirst(sinksOf(update).toSorted((a, b) => isSilent(b.traffic) - isSilent(a.traffic)), troubleOf);
+const ranked = (update) => worstFirst(sinksOf(update).toSorted((a, b) => Number(isSilent(b.traffic)) - Number(isSilent(a.traffic))), troubleOf);
 
 // A detached sink lacks no batch, and is not up to date.
 const batchesBehind = (s) => (backfillOf(s) ? UNKNOWN : count(s.behind));

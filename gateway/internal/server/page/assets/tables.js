@@ -30,7 +30,7 @@ const byWords = new Intl.Collator('en', { numeric: true }).compare;
 
 // An unknown value is the lowest.
 function compare(a, b) {
-  if (a == null || b == null) return (a != null) - (b != null);
+  if (a == null || b == null) return Number(a != null) - Number(b != null);
   return typeof a === 'string' ? byWords(a, b) : a - b;
 }
 
@@ -126,7 +126,7 @@ function orderMenu(label, columns, listing) {
  * A table. A column is [title, cell, class, sort key], and the first one names the row. On a narrow
  * screen each row becomes a block. note gives a line of text below a row. A listing lets it sort.
  */
-export function table(label, columns, rows, { key, note, listing, none = 'None.' } = {}) {
+export function table(label, columns, rows, { key = null, note = null, listing = null, none = 'None.' } = {}) {
   if (!rows.length) return empty(listing?.match ? 'No rows match the filter.' : none);
   const shown = columns.filter(Boolean);
   const body = (listing?.sorted(rows) ?? rows).map((row) => {
