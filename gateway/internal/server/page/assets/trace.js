@@ -1,6 +1,6 @@
 // A record that is looked up by its offset, and what became of it at each sink.
 
-import { h } from './dom.js';
+import { fieldText, h } from './dom.js';
 import { bytes, time, words } from './format.js';
 import { forget, polled } from './node.js';
 import { badge, batchLink, card, dim, facts, prose, recordPath, sinkLink, worstFirst } from './parts.js';
@@ -48,7 +48,7 @@ function found(topic, partition, offset) {
 export function lookupCard(topic, [partition, offset]) {
   const onsubmit = (event) => {
     event.preventDefault();
-    const typed = (name) => new FormData(event.target).get(name).replace(/[\s,]/g, ''); // the page shows offsets with commas
+    const typed = (name) => fieldText(event.target, name).replace(/[\s,]/g, ''); // the page shows offsets with commas
     location.hash = `#/${recordPath(topic, typed('partition'), typed('offset'))}`;
     forget('trace/');
   };
