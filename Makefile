@@ -13,6 +13,8 @@
 #                         out. Requires only Go.
 #   make check            Run lint (formatting, linter and vet), race (the pipeline's packages),
 #                         race-rest, example and cross.
+#   make lint-web         Check the web UI's scripts with oxlint and TypeScript. Requires Node.js 26
+#                         and npm.
 #   make cross            Build and vet everything, including the tests, for the other platforms,
 #                         without running anything.
 #   make e2e              Run the end-to-end tests against a real Kafka, and check the unit file.
@@ -114,7 +116,7 @@ $(BUILDING) $(filter-out check race race-rest,$(TESTING)): export CGO_ENABLED :=
 # The compiler trades memory for time if it collects its garbage less often.
 LESS_GC = GOGC=$${GOGC:-400} GOMEMLIMIT=$${GOMEMLIMIT:-1500MiB}
 
-.PHONY: $(BUILDING) $(TESTING) packages try-packages fmt corpus tools clean
+.PHONY: $(BUILDING) $(TESTING) lint-web packages try-packages fmt corpus tools clean
 
 build:
 	@echo "building ./forebay; the first build takes several minutes"
@@ -190,6 +192,18 @@ lint: tools
 	@unformatted=$$($(GOFUMPT) -l $$(git ls-files '*.go')); \
 	  if [ -n "$$unformatted" ]; then echo "these files are not formatted; run make fmt:"; echo "$$unformatted"; exit 1; fi
 	$(LINT) run ./...
+
+# Neither tool has dependencies besides its own binary, so these versions need no lock file. The
+# directory is named after them, so that a change of version causes a new installation.
+OXLINT     = 1.101.0
+TYPESCRIPT = 7.1.2
+WEB_TOOLS  = $(TOOLS)/web-$(OXLINT)-$(TYPESCRIPT)
+WEB_UI     = gateway/internal/server/page
+lint-web: $(WEB_TOOLS)/node_modules/.bin/tsc
+	cd $(WEB_UI) && '$(<D)/oxlint' --deny-warnings assets && '$<'
+
+$(WEB_TOOLS)/node_modules/.bin/tsc:
+	npm install --ignore-scripts --no-audit --no-fund --prefix '$(WEB_TOOLS)' oxlint@$(OXLINT) typescript@$(TYPESCRIPT)
 
 # With the flags of the tests, this reuses the packages that they have compiled.
 api:
