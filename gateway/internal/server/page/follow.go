@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"math"
@@ -25,6 +26,8 @@ type progress struct {
 	// reached is the highest value that next has had. A cursor goes back when a sink gets batches
 	// again, and when a copy of the log is rebuilt. Only the first case causes new deliveries.
 	reached uint64
+	// began is the start of the sink's oldest known delivery, or 0 if there is none.
+	began int64
 }
 
 // follow adds the cuts and deliveries that the logs have gained. The first call reads all that
@@ -92,25 +95,34 @@ func (h *history) addCut(now int64, b record.BatchInfo, before progress) {
 	h.covered.add(now, from, b.CutAt, 1)
 }
 
+// followSink adds a sink's new deliveries. A sink is not late for a batch that it receives again, or
+// that was cut before the sink existed. The log's state does not record when a sink was added, so
+// the sink's oldest delivery stands in for that time.
 func (h *history) followSink(ctx context.Context, now int64, log Log, s record.SinkState, p progress) progress {
 	for b := range batchesBetween(ctx, log, p.next, s.Cursor) {
-		if d, delivered := log.DoneOf(s.Name, b.ID.Seq); delivered && (b.ID.Seq >= p.reached || d.DoneAt > p.at) {
-			h.addDone(now, b, d, p.at)
-			p.at = d.DoneAt
+		d, delivered := log.DoneOf(s.Name, b.ID.Seq)
+		isRepeat := b.ID.Seq < p.reached
+		if !delivered || (isRepeat && d.DoneAt <= p.at) {
+			continue
 		}
+		p.began = cmp.Or(p.began, d.StartedAt)
+		if !isRepeat && b.CutAt >= p.began-h.interval {
+			h.addDelays(now, b, d)
+		}
+		h.addOutput(now, b, d, p.at)
+		p.at = d.DoneAt
 	}
-	return progress{next: s.Cursor, at: p.at, reached: max(p.reached, s.Cursor)}
+	p.next, p.reached = s.Cursor, max(p.reached, s.Cursor)
+	return p
 }
 
-// addDone adds a delivery. Its delays are plotted at the time of the batch, as in Spark. Its
-// records are spread over the time in which the sink took them.
-func (h *history) addDone(now int64, b record.BatchInfo, d record.Done, doneBefore int64) {
+// addDelays plots the delays of a delivery at the time of its batch, as in Spark.
+func (h *history) addDelays(now int64, b record.BatchInfo, d record.Done) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	total := max(d.DoneAt-b.CutAt, 0)
 	waited := min(max(d.StartedAt-b.CutAt, 0), total)
-	own := h.sink(d.Sink)
-	for _, s := range []*sinkSeries{&h.all, own} {
+	for _, s := range []*sinkSeries{&h.all, h.sink(d.Sink)} {
 		if s != nil {
 			from := b.CutAt - h.interval
 			s.scheduling.add(now, from, b.CutAt, float64(waited)/1000)
@@ -118,7 +130,13 @@ func (h *history) addDone(now int64, b record.BatchInfo, d record.Done, doneBefo
 			s.total.add(now, from, b.CutAt, float64(total)/1000)
 		}
 	}
-	if own != nil {
-		own.records.spread(now, max(doneBefore, min(d.StartedAt, d.DoneAt-h.interval)), d.DoneAt, b.Records)
+}
+
+// addOutput spreads the records of a delivery over the time in which the sink received them.
+func (h *history) addOutput(now int64, b record.BatchInfo, d record.Done, doneBefore int64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if s := h.sink(d.Sink); s != nil {
+		s.records.spread(now, max(doneBefore, min(d.StartedAt, d.DoneAt-h.interval)), d.DoneAt, b.Records)
 	}
 }

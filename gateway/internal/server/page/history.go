@@ -19,6 +19,8 @@ const (
 // history holds the timelines. One goroutine writes them, and any may read.
 type history struct {
 	lanes []laneProgress // only for the writer
+	// addedAt has the time at which each sink first appeared in a sample, or 0 if it was in the first one.
+	addedAt map[string]int64
 
 	mu sync.Mutex
 	// interval is batch.interval. observed is the time of the last sample.
@@ -36,6 +38,8 @@ type history struct {
 // sinkSeries are the timelines of a sink. Delays are in seconds.
 type sinkSeries struct {
 	scheduling, processing, total, behind series
+	// waited is behind, without the time before the sink was added.
+	waited series
 	// records counts all that the sink's batches hold, and own those that are for the sink.
 	// uncounted has a weight where own lacks some.
 	records, own, uncounted series
@@ -55,7 +59,7 @@ func (h *history) observe(at time.Time, status api.Status) {
 	if len(status.Lanes) == 0 {
 		return
 	}
-	var rate, lag, bytes, worst, limit float64
+	var rate, lag, bytes, limit float64
 	whole, lagKnown, behind := true, false, map[string]float64{}
 	for _, l := range status.Lanes {
 		if l.Batches.IntervalSeconds > 0 {
@@ -71,7 +75,7 @@ func (h *history) observe(at time.Time, status api.Status) {
 			lag, lagKnown = lag+float64(max(lagOf(p), 0)), lagKnown || lagOf(p) >= 0
 		}
 		for _, s := range l.Sinks {
-			behind[s.Name], worst = max(behind[s.Name], s.BehindSeconds), max(worst, s.BehindSeconds)
+			behind[s.Name] = max(behind[s.Name], s.BehindSeconds)
 		}
 	}
 	h.laneCount = len(status.Lanes)
@@ -79,18 +83,39 @@ func (h *history) observe(at time.Time, status api.Status) {
 	if !whole {
 		return
 	}
+	h.addWaiting(period{from, now}, behind)
 	h.rate.add(now, from, now, rate)
 	h.logBytes.add(now, from, now, bytes)
-	h.all.behind.add(now, from, now, worst)
 	if limit > 0 {
 		h.limit.add(now, from, now, limit)
 	}
 	if lagKnown {
 		h.lag.add(now, from, now, lag)
 	}
-	for name, s := range h.sinks {
-		s.behind.add(now, from, now, behind[name])
+}
+
+// addWaiting adds the age of each sink's oldest waiting batch, for a period that ends now.
+func (h *history) addWaiting(over period, behind map[string]float64) {
+	add := func(s *sinkSeries, behind, waited float64) {
+		if s != nil {
+			s.behind.add(over.to, over.from, over.to, behind)
+			s.waited.add(over.to, over.from, over.to, waited)
+		}
 	}
+	var mostBehind, mostWaited float64
+	addedAt := make(map[string]int64, len(behind))
+	for name, seconds := range behind {
+		at, isKnown := h.addedAt[name]
+		if !isKnown && len(h.addedAt) > 0 {
+			at = over.to
+		}
+		addedAt[name] = at
+		waited := min(seconds, float64(max(over.to-at, 0))/1000)
+		add(h.sinks[name], seconds, waited)
+		mostBehind, mostWaited = max(mostBehind, seconds), max(mostWaited, waited)
+	}
+	add(&h.all, mostBehind, mostWaited)
+	h.addedAt = addedAt
 }
 
 // lowest returns the lowest of some limits. Zero means no limit.
@@ -183,7 +208,7 @@ func (h *history) read(at time.Time, span time.Duration, sink string) api.Histor
 			return c.sum / c.weight, c.weight > 0
 		})},
 		"limit": {Mean: w.mean(&h.limit)}, "lag": {Mean: w.mean(&h.lag)}, "log": {Mean: w.mean(&h.logBytes)},
-		"scheduling": w.both(&of.scheduling), "processing": w.both(&of.processing), "total": withWaiting(w.both(&of.total), w.both(&of.behind)),
+		"scheduling": w.both(&of.scheduling), "processing": w.both(&of.processing), "total": withWaiting(w.both(&of.total), w.both(&of.waited)),
 		"behind": w.both(&of.behind),
 	}
 	if sink != "" {

@@ -227,3 +227,25 @@ func TestTotalDelayIncludesASinkThatIsStuck(t *testing.T) {
 		}
 	})
 }
+
+func TestTheBacklogOfANewSinkIsNoDelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := pagetest.Since(time.Hour)
+		var added atomic.Bool
+		n.Change = func(s *api.Status) {
+			if added.Load() {
+				s.Lanes[0].Sinks = append(s.Lanes[0].Sinks, api.Sink{Name: "new", BehindSeconds: 3600})
+			}
+		}
+		p := running(t, n)
+		pass(time.Minute)
+		added.Store(true)
+		pass(15 * time.Second)
+		lines := p.History(5*time.Minute, "").Timelines
+		for name, want := range map[string]string{"total": "0.4 5 10", "behind": "0 3600"} {
+			if got := strings.Trim(shape(lines[name].Max), " -"); got != want {
+				t.Errorf("the timeline %s is %q, want %q", name, got, want)
+			}
+		}
+	})
+}
