@@ -21,7 +21,9 @@ type Update struct {
 	// SinkTraffic describes each sink's own records: those of its topics, and its dead letters and
 	// redriven records. It includes those that the sink leaves out or refuses.
 	SinkTraffic map[string]Traffic `json:"sinkTraffic"`
-	Room        Room               `json:"room"`
+	// SinkReceived is omitted while this node's copy of a lane is not up to date.
+	SinkReceived map[string]Received `json:"sinkReceived,omitempty"`
+	Room         Room                `json:"room"`
 	// Reach is that of all lanes together. It is left out if that of one is not known.
 	Reach *Reach `json:"reach,omitempty"`
 }
@@ -37,7 +39,15 @@ type Traffic struct {
 	NoneSince *time.Time `json:"noneSince,omitempty"`
 }
 
-// RowQuery chooses rows of the page's topics or partitions. Each field may be zero.
+// Received counts a sink's own records in the batches that were delivered to it, including the records
+// that it omitted or refused. A batch that was redelivered counts once.
+type Received struct {
+	Records int64 `json:"records"`
+	// Partial is true if the sink may have received more records, which this node could not count.
+	Partial bool `json:"partial,omitempty"`
+}
+
+// RowQuery chooses rows of the page's topics, partitions or tables. Each field may be zero.
 type RowQuery struct {
 	// Match has words that must each occur in a row. Topic and Sink are whole names.
 	Match, Topic, Sink string

@@ -195,6 +195,7 @@ func (p *Page) newSample(u api.Update, sinks map[string]Sink) *sample {
 	for name, s := range counted.sinks {
 		u.SinkTraffic[name] = s.Traffic
 	}
+	u.SinkReceived = counted.received
 	u.Room, u.Reach = p.node.Room(), api.ReachOf(u.Status.Lanes)
 	s := &sample{
 		at:         time.Now(),

@@ -29,6 +29,8 @@ type laneCounter struct {
 type tally struct {
 	topics map[string]api.Traffic
 	sinks  map[string]SinkTraffic
+	// received is empty unless all lanes were read.
+	received map[string]api.Received
 }
 
 // SinkTraffic describes a sink's own records, in all lanes.
@@ -63,7 +65,11 @@ func (t *traffic) follow(ctx context.Context, at time.Time, logs []Log, sinks ma
 		t.followLane(p, &t.lanes[k], sinks)
 	}
 	shown := ratePeriod(at.UnixMilli(), interval)
-	t.latest.Store(&tally{topics: t.sumTopics(shown, whole), sinks: t.sumSinks(shown, whole)})
+	latest := &tally{topics: t.sumTopics(shown, whole), sinks: t.sumSinks(shown, whole)}
+	if whole {
+		latest.received = t.sumReceived()
+	}
+	t.latest.Store(latest)
 }
 
 // followLane gives the searches only the time that the new batches leave.
@@ -157,6 +163,16 @@ func (t *traffic) sumSinks(shown period, whole bool) map[string]SinkTraffic {
 	all := make(map[string]SinkTraffic, len(sums))
 	for name, s := range sums {
 		all[name] = SinkTraffic{s.traffic(whole && !detached[name]), totals[name]}
+	}
+	return all
+}
+
+func (t *traffic) sumReceived() map[string]api.Received {
+	all := map[string]api.Received{}
+	for _, lane := range t.lanes {
+		for name, c := range lane.sinks {
+			all[name] = api.Received{Records: all[name].Records + c.received.Records, Partial: all[name].Partial || c.received.Partial}
+		}
 	}
 	return all
 }

@@ -20,7 +20,8 @@ type sinkCounter struct {
 	found cut
 	blind blindSpot
 	// total counts the records that were taken since the node started.
-	total int64
+	total    int64
+	received receipts
 
 	// next is the first batch that is not taken. reached is the highest value that it has had.
 	next, reached uint64
@@ -47,6 +48,9 @@ type sinkPass struct {
 // follow counts the batches that the sink has taken since the last pass.
 func (c *sinkCounter) follow(p sinkPass) {
 	c.detached = p.Detached
+	if p.Detached || p.Joined > 0 { // the records of a backfill are not in the log
+		c.received.Partial = true
+	}
 	if c.detached {
 		c.miss(p, period{p.now - p.interval, p.now})
 		return
@@ -61,6 +65,7 @@ func (c *sinkCounter) follow(p sinkPass) {
 		}
 	}
 	c.forget(p.shown())
+	c.received.advance(p.Cursor)
 	end := p.Cursor
 	if p.gathersOnTime() {
 		end = math.MaxUint64
@@ -97,7 +102,7 @@ func (c *sinkCounter) take(p sinkPass, b record.BatchInfo, first bool) {
 	done, delivered := p.delivery(b.ID.Seq)
 	switch {
 	case !delivered && b.ID.Seq < p.Cursor: // the sink began later, or had another name
-		c.blind = blindSpot{cut: cutOf(b)}
+		c.blind, c.received.Partial = blindSpot{cut: cutOf(b)}, true
 		return
 	case !delivered || (first && p.gather > 0 && done.DoneAt-b.CutAt <= p.onTime()):
 		c.took = p.arrival(b, min(c.took.to, b.CutAt))
@@ -122,6 +127,9 @@ func (c *sinkCounter) take(p sinkPass, b record.BatchInfo, first bool) {
 	if !first && p.Paused && done.StartedAt == done.DoneAt { // an undone rewind has passed over it
 		return
 	}
+	if first {
+		c.received.add(batchRecords{b.ID.Seq, records}, p.Cursor)
+	}
 	if live {
 		c.total += records
 	}
@@ -131,7 +139,7 @@ func (c *sinkCounter) take(p sinkPass, b record.BatchInfo, first bool) {
 
 // miss notes a period whose records were not counted.
 func (c *sinkCounter) miss(p sinkPass, over period) {
-	c.blindUntil = max(c.blindUntil, over.to)
+	c.blindUntil, c.received.Partial = max(c.blindUntil, over.to), true
 	p.plot(over, 0, false)
 }
 
