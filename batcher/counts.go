@@ -45,6 +45,11 @@ func (w *worker) forgetFindings() {
 	w.findings = record.Findings{}
 }
 
+type attemptCounts struct {
+	Counts
+	tables []record.TableCount
+}
+
 // keepCounts gives the job the counts of an attempt that may have written the batch. If that
 // attempt reports a failure, the next one may find the batch in place and never read it.
 func (a *attempt) keepCounts() {
@@ -53,7 +58,7 @@ func (a *attempt) keepCounts() {
 	}
 	taken := max(0, a.records-int64(len(a.leftOut)))
 	filtered := min(a.filtered.LeftOut(), taken)
-	a.job.counts.Store(&Counts{Written: taken - filtered, LeftOut: filtered})
+	a.job.counts.Store(&attemptCounts{Counts{Written: taken - filtered, LeftOut: filtered}, a.filtered.Tables()})
 }
 
 // count adds a delivered batch. One that an earlier term has written is not counted.
@@ -79,4 +84,5 @@ func (w *worker) count(a *attempt) {
 	w.findings.Add(&found)
 	w.counts.Written += c.Written
 	w.counts.LeftOut += c.LeftOut
+	w.countTables(c.tables, a.info.CutAt)
 }

@@ -19,7 +19,7 @@ type job struct {
 	// scheduling is the time from the cut until the sink got the batch, or its remainder.
 	scheduling time.Duration
 	// counts are those of the last attempt that may have written the batch, or nil.
-	counts atomic.Pointer[Counts]
+	counts atomic.Pointer[attemptCounts]
 }
 
 // deliver makes one attempt at a cut batch, and moves the cursor if it succeeds.

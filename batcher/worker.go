@@ -66,6 +66,7 @@ type worker struct {
 	history     history
 	speed       speedometer
 	counts      Counts
+	tables      map[string]record.TableCount
 	findings    record.Findings
 	unreported  record.Acceptance // the refusals since the last delivery
 	failedAgain failedRecords

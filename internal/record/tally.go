@@ -15,6 +15,7 @@ type Tally struct {
 	reading, most int64
 	last          RecordID
 	findings      Findings
+	tables        []TableCount
 }
 
 type tallyKey struct{}
