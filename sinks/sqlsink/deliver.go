@@ -123,6 +123,7 @@ func (a *attempt) try(ctx context.Context, settle sinks.Settle) error {
 	if err != nil {
 		return err
 	}
+	p.counts.report(ctx, p.refusals.List())
 	if a.settleErr = settle(ctx, p.refusals.List()); a.settleErr != nil {
 		return a.settleErr
 	}

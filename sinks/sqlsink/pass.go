@@ -41,6 +41,7 @@ type pass struct {
 
 	refusals sinks.Refusals
 	rows     int64
+	counts   tableCounts
 	// badRows is true if the database has failed a statement because of a row.
 	badRows bool
 	// mustRepeat is true if the pass has added to attempt.trimmed.
@@ -58,6 +59,8 @@ type binding struct {
 	table   *Table
 	filler  *planning.Filler
 	refused error
+	// count is nil for a sink with one table, and for a name that is invalid.
+	count *record.TableCount
 	// missing is true if the table does not exist yet, so a delete has nothing to do.
 	missing bool
 	// staysNarrow is true if an earlier batch has failed to widen the table.
@@ -92,9 +95,11 @@ func (p *pass) run(ctx context.Context) error {
 			}
 		}
 		p.noteSource(&to)
+		before := len(p.filling.Rows)
 		if err := p.addRecord(&to, rec, rows); err != nil {
 			return err
 		}
+		countRecord(to.count, p.filling.Rows[before:])
 		if len(p.filling.Rows) < p.layout.Traits.ChunkRows && p.filling.Size < p.session.supply.share(p.layout.Traits.ChunkBytes) {
 			return nil
 		}
@@ -273,6 +278,11 @@ func (p *pass) tableOf(ctx context.Context, named []byte) (binding, error) {
 		if other, known := p.byStoredName[b.table.Stored.Name]; known {
 			b = other
 		}
+	}
+	if b.count == nil {
+		b.count = p.counts.addTable(name)
+	}
+	if b.table != nil {
 		p.byStoredName[b.table.Stored.Name] = b
 	}
 	p.tables[name] = b

@@ -62,6 +62,7 @@ func (p *pass) wait() error {
 			return err
 		}
 		p.badRows = p.badRows || BadRow.Is(row.Refused)
+		p.counts.noteRefusal(row)
 		id := sqlmodel.InfoOf(row).ID
 		rec := record.Record{Topic: id.Topic, Partition: id.Partition, Offset: id.Offset}
 		if err := p.refusals.Add(&rec, p.explainConflict(row.Refused)); err != nil {

@@ -38,6 +38,7 @@ func (c FieldCases) Run(t *testing.T) {
 	t.Run("Keys", c.keys)
 	t.Run("Made", c.made)
 	t.Run("Names", c.names)
+	t.Run("TableCounts", c.tableCounts)
 	t.Run("Grows", c.grows)
 	t.Run("Required", c.required)
 	t.Run("Advice", c.advice)

@@ -30,6 +30,8 @@ type RowInfo struct {
 	ID record.RecordID
 	// Table is nil if the record was refused before it reached the database.
 	Table *Table
+	// Count is set in the last row of a record, if an expression names the tables.
+	Count *record.TableCount
 	// RestPatch is the JSON object to merge into the stored rest column, if the table has a [MergedColumn].
 	RestPatch []byte
 	// More is true if the next row belongs to the same record.
