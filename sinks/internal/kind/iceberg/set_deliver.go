@@ -69,6 +69,7 @@ func (d *delivery) run(ctx context.Context, settle sinks.Settle) (err error) {
 		return err
 	}
 	d.routing.reportCounts(ctx)
+	record.NoteTables(ctx, d.tableCounts())
 	if err := settle(ctx, refusals); err != nil {
 		return err
 	}

@@ -18,6 +18,8 @@ import (
 type portion struct {
 	name   state.MemberName
 	topics []string
+	// records counts all of them, and unfitRecords those that were refused because of unfit.
+	records, unfitRecords int64
 	// bytes is the memory that buffer needs. buffer is nil unless the table is being written from memory.
 	bytes  int64
 	buffer []bufferedRecord
@@ -143,6 +145,7 @@ func (p *portion) refuse(ctx context.Context, rec *record.Record, list *sinks.Re
 	if kept, err := p.member.rows.Keeps(ctx, rec); err != nil || !kept {
 		return err
 	}
+	p.unfitRecords++
 	return list.Add(rec, p.unfit)
 }
 

@@ -85,6 +85,7 @@ func route(ctx context.Context, b *record.Batch, names *router) (*routing, error
 }
 
 func (p *portion) count(rec *record.Record) {
+	p.records++
 	p.bytes += rec.Size() + bufferedOverhead + headerOverhead*int64(len(rec.Headers))
 	if at, known := slices.BinarySearch(p.topics, rec.Topic); !known {
 		p.topics = slices.Insert(p.topics, at, strings.Clone(rec.Topic))

@@ -110,6 +110,16 @@ func TestTroubleWithOneTableRefusesOnlyItsRecords(t *testing.T) {
 		t.Errorf("a table without rows was created, or %d records were left out instead of 2", tally.LeftOut())
 	}
 	mentions(t, noticesOf(s), "refuses all records for table "+l.prefix+"keyless")
+	want := []record.TableCount{
+		{Table: l.prefix + "keyless", Refused: 1},
+		{Table: l.prefix + "a_b", Written: 2},
+		{Table: l.prefix + "owned", Refused: 1},
+		{Table: l.prefix + "a_b", Refused: 1},
+		{Table: l.prefix + "filtered"},
+	}
+	if got := tally.Tables(); !slices.Equal(got, want) {
+		t.Errorf("the counts are %+v, want %+v", got, want)
+	}
 }
 
 func TestAShareWhoseStagedFilesAreGoneComesFromTheLog(t *testing.T) {
