@@ -71,27 +71,61 @@ type TopicRow struct {
 	Sinks []string `json:"sinks"`
 }
 
-// SinkSetup is the response of /api/v1/page/sinks/NAME. It contains the sink's active settings,
-// without secrets.
-type SinkSetup struct {
+// TableRows is the response of /api/v1/page/tables. Matching is the total number of rows across all
+// pages.
+type TableRows struct {
+	Rows     []TableRow `json:"rows"`
+	Matching int        `json:"matching"`
+	// Since is the time from which the counts are complete. Each lane's leader counts from the time at
+	// which it started the sink. It is omitted if no table has received a record since then.
+	Since time.Time `json:"since,omitzero"`
+	// MissingLanes lists the lanes that are not counted, because their leaders did not respond or run
+	// a release before 0.7.
+	MissingLanes []uint32 `json:"missingLanes,omitempty"`
+}
+
+// TableRow counts the records that an SQL or Iceberg sink with several tables has sent to one of them.
+type TableRow struct {
+	Sink    string `json:"sink"`
+	Table   string `json:"table"`
+	Written int64  `json:"written"`
+	Refused int64  `json:"refused"`
+	// LastRecord is the time at which the batch containing the most recent record was cut.
+	LastRecord time.Time `json:"lastRecord"`
+}
+
+// SinkSummaries is the response of /api/v1/page/sinks.
+type SinkSummaries struct {
+	Sinks []SinkSummary `json:"sinks"`
+}
+
+// SinkSummary says which topics a sink receives and where it writes them, without secrets.
+type SinkSummary struct {
 	Name string `json:"name"`
 	Kind string `json:"kind"`
-	// Destination identifies where the sink writes, such as a directory, a table or a topic. The
-	// remaining details are in Settings.
+	// Destination identifies where the sink writes, such as a directory, a table or a topic.
 	Destination string `json:"destination"`
+	// Within is the table or prefix within Destination, if that is a database file or a bucket.
+	Within string `json:"within,omitempty"`
 	// Host is the address of the server that the sink writes to, without credentials. Several
 	// addresses are separated by commas. It is omitted if the destination is local or its address
 	// is unknown.
 	Host string `json:"host,omitempty"`
 	// Database is the name of a PostgreSQL or MySQL sink's database.
 	Database string `json:"database,omitempty"`
+	// Topics is empty if the sink receives all topics or, if LettersOnly is set, no topics.
+	Topics      []string `json:"topics"`
+	LettersOnly bool     `json:"lettersOnly,omitempty"`
+}
+
+// SinkSetup is the response of /api/v1/page/sinks/NAME. It contains the sink's active settings,
+// without secrets.
+type SinkSetup struct {
+	SinkSummary
 	Delivery string `json:"delivery"`
 	Refused  string `json:"refused"`
 	// Gather is the value of gather.time. It is omitted unless the sink gathers batches.
 	Gather string `json:"gather,omitempty"`
-	// Topics is empty if the sink receives all topics or, if LettersOnly is set, no topics.
-	Topics      []string `json:"topics"`
-	LettersOnly bool     `json:"lettersOnly,omitempty"`
 	// LettersFrom lists the sinks that send their dead letters to this sink.
 	LettersFrom []string `json:"lettersFrom,omitempty"`
 	// Settings contains the keys that the configuration file sets in the section for the sink's

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -57,6 +58,18 @@ func TestASinkShowsItsHostAndDatabaseWithoutSecrets(t *testing.T) {
 	}
 	r := p.start()
 	r.awaitLead()
+	var all api.SinkSummaries
+	body := r.getWithToken("/api/v1/page/sinks", "token-that-may-only-read")
+	if err := json.Unmarshal(body, &all); err != nil || len(all.Sinks) != len(cases) || strings.Contains(string(body), secret) {
+		t.Fatalf("want %d sinks without a secret, got %s: %v", len(cases), body, err)
+	}
+	for _, got := range all.Sinks {
+		i, _ := strconv.Atoi(got.Name[1:])
+		c := cases[i]
+		if !strings.HasPrefix(c.settings, got.Kind+" =") || got.Host != expand(c.host) || got.Database != c.database || (got.Within == "a") != (got.Kind == "sqlite") {
+			t.Errorf("%s is listed as %+v", c.settings, got)
+		}
+	}
 	for i, c := range cases {
 		for _, token := range []string{"token-that-may-change", "token-that-may-only-read"} {
 			body := r.getWithToken(fmt.Sprintf("/api/v1/page/sinks/s%d", i), token)

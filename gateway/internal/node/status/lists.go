@@ -42,7 +42,7 @@ func (v *Lists) router() lanes.Router[laneReader] { return lanes.NewRouter(v.Lan
 
 // Serve offers the operations of [laneReader] to the other nodes.
 func (v *Lists) Serve() {
-	v.router().Serve(laneGaps, gapList.led, laneParked, parkedList.led, parkedRecord, laneLag, configHistory, oneBatch, filledColumns)
+	v.router().Serve(laneGaps, gapList.led, laneParked, parkedList.led, parkedRecord, laneLag, configHistory, oneBatch, filledColumns, laneTables)
 }
 
 var parkedList = longList[api.Parked]{

@@ -1,9 +1,8 @@
 package status
 
 import (
+	"cmp"
 	"context"
-	"io"
-	"log/slog"
 	"maps"
 	"regexp"
 	"slices"
@@ -12,45 +11,87 @@ import (
 
 	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
-	"forebay/gateway/internal/delivery/sinkbuild"
+	"forebay/gateway/internal/node/inforce"
 	"forebay/internal/api"
 	"forebay/internal/base/setting"
-	"forebay/internal/record"
 )
 
 var filledColumns = forward.New("filledColumns", laneReader.filledColumns)
 
-// Sink takes the settings as the file spells them, with their references and without secrets.
+// shownSink has a sink's settings as the file spells them, with their references.
+type shownSink struct {
+	config.ShownSink
+	name     string
+	settings *config.Sink
+	// file is the configuration that has the settings, which a resume may have loaded after the others.
+	file *config.File
+}
+
+func showSink(setup *inforce.Setup, name string) shownSink {
+	remap := setup.Versions[name].Remap.Load()
+	file := cmp.Or(remap.File, setup.File)
+	return shownSink{file.ShowSink(name), name, remap.Settings, file}
+}
+
+// text returns the value of a key in the section for the sink's kind, or "" unless that is a string.
+func (s shownSink) text(key string, scrub func(string) string) string {
+	for _, k := range s.Table {
+		if k.Key == key {
+			text, _ := strconv.Unquote(scrub(k.Value))
+			return text
+		}
+	}
+	return ""
+}
+
+func (p pagePorts) Sinks() api.SinkSummaries {
+	setup := p.inForce.Setup()
+	all := api.SinkSummaries{Sinks: []api.SinkSummary{}}
+	scrubbers := map[*config.File]func(string) string{}
+	for _, name := range slices.Sorted(maps.Keys(setup.Versions)) {
+		shown := showSink(setup, name)
+		if scrubbers[shown.file] == nil {
+			scrubbers[shown.file] = config.Scrubber(shown.file)
+		}
+		all.Sinks = append(all.Sinks, p.summary(setup, shown, scrubbers[shown.file]))
+	}
+	return all
+}
+
+func (p pagePorts) summary(setup *inforce.Setup, shown shownSink, scrub func(string) string) api.SinkSummary {
+	name, c := shown.name, shown.settings
+	s := api.SinkSummary{
+		Name: name, Kind: c.Kind(), Destination: shown.text(c.Place().Key, scrub),
+		Topics: append([]string{}, c.Selectors()...), LettersOnly: setup.File.LettersOnly(name),
+	}
+	if c.Place().Key != "table" {
+		s.Within = cmp.Or(shown.text("table", scrub), shown.text("prefix", scrub))
+	}
+	if s.Destination == "" || s.Destination == setting.Redacted || strings.Contains(s.Destination, "${") {
+		s.Destination = scrub(p.recordedDestination(name))
+	}
+	host, database := p.server(name)
+	s.Host, s.Database = scrub(host), scrub(database)
+	return s
+}
+
 func (p pagePorts) Sink(ctx context.Context, name string) (api.SinkSetup, error) {
 	setup := p.inForce.Setup()
-	version := setup.Versions[name]
-	if version == nil {
+	if setup.Versions[name] == nil {
 		return api.SinkSetup{}, forward.Refuse(api.ErrNotFound, "sink %q is not configured", name)
 	}
-	inForce, file := version.Remap.Load(), setup.File
-	if inForce.File != nil {
-		file = inForce.File
-	}
-	c, shown, scrub := inForce.Settings, file.ShowSink(name), config.Scrubber(file)
+	shown := showSink(setup, name)
+	c, scrub := shown.settings, config.Scrubber(shown.file)
 	s := api.SinkSetup{
-		Name: name, Kind: c.Kind(), Delivery: c.Delivery, Refused: c.Refused,
-		Topics: append([]string{}, c.Selectors()...), LettersOnly: setup.File.LettersOnly(name), LettersFrom: letterSenders(setup.File, name),
-		Settings: []api.Setting{}, Mapping: []api.Setting{}, Columns: p.columns(ctx, name, c, shown),
+		SinkSummary: p.summary(setup, shown, scrub), Delivery: c.Delivery, Refused: c.Refused, LettersFrom: setup.File.LetterSenders(name),
+		Settings: []api.Setting{}, Mapping: []api.Setting{}, Columns: p.columns(ctx, name, c, shown.ShownSink),
 	}
 	if gather := c.Gathering().Time; gather > 0 {
 		s.Gather = gather.String()
 	}
 	for _, k := range shown.Table {
 		s.Settings = append(s.Settings, api.Setting{Key: k.Key, Value: scrub(k.Value)})
-		if k.Key == c.Place().Key {
-			s.Destination, _ = strconv.Unquote(scrub(k.Value)) // a key that is no string names nothing
-		}
 	}
-	if s.Destination == "" || s.Destination == setting.Redacted || strings.Contains(s.Destination, "${") {
-		s.Destination = scrub(p.recordedDestination(name))
-	}
-	host, database := p.server(name, c)
-	s.Host, s.Database = scrub(host), scrub(database)
 	for _, k := range shown.Mapping {
 		s.Mapping = append(s.Mapping, api.Setting(k))
 	}
@@ -69,14 +110,12 @@ var (
 
 // server returns the host and database that a sink writes to, even if the configuration specifies
 // them inside a secret or through a reference. A value that is unknown or does not apply is "".
-func (p pagePorts) server(name string, c *config.Sink) (host, database string) {
-	sink, err := sinkbuild.New(name, *c, io.Discard, slog.New(slog.DiscardHandler))
-	if err == nil && sink.Diagnostics.Server != nil {
-		hosts, database := sink.Diagnostics.Server.HostsAndDatabase()
-		if host = strings.Join(hosts, ","); dsnSyntax.MatchString(host + database) {
+func (p pagePorts) server(name string) (host, database string) {
+	if s, known := p.routing.current().servers()[name]; known {
+		if dsnSyntax.MatchString(s.hosts + s.database) {
 			return "", ""
 		}
-		return host, database
+		return s.hosts, s.database
 	}
 	if found := fingerprintHost.FindStringSubmatch(p.recordedDestination(name)); found != nil {
 		return found[1], ""
@@ -95,16 +134,6 @@ func (p pagePorts) recordedDestination(name string) string {
 		}
 	}
 	return ""
-}
-
-// letterSenders names the sinks whose dead letters a sink gets.
-func letterSenders(file *config.File, name string) (senders []string) {
-	for _, sender := range slices.Sorted(maps.Keys(file.Sinks)) {
-		if target, sends := record.DeadLetterSink(file.Sinks[sender].Refused); sends && target == name {
-			senders = append(senders, sender)
-		}
-	}
-	return senders
 }
 
 // columns lists the mapping's own columns, and then those that a schema or the destination adds.

@@ -64,6 +64,18 @@ func pageRoutes(node Node) []Route {
 		},
 		Answer: api.TopicRows{}, Serve: serveRows(page, WebPage.Topics),
 	}, {
+		Pattern: "GET /api/v1/page/tables", Who: Readers, Summary: "Lists up to 50 tables of the sinks that have several, with their counts, worst first.",
+		Query: []Parameter{
+			{"match", "orders", "Search terms, each of which must match the table or its sink."},
+			{"sink", "warehouse", "Restricts the result to the tables of this sink."},
+			{"sort", "-written", "The sort column: sink, table, written, refused or lastRecord. Prefix it with - for descending order."},
+			{"skip", uint32(50), "The number of tables to skip at the start of the list."},
+		},
+		Answer: api.TableRows{}, Serve: serveRows(page, WebPage.Tables),
+	}, {
+		Pattern: "GET /api/v1/page/sinks", Who: Readers, Summary: "Lists the kind, topics and destination of each sink, without secrets.",
+		Answer: api.SinkSummaries{}, Serve: endpoint(func(*http.Request) (any, error) { return page.Sinks(), nil }),
+	}, {
 		Pattern: "GET /api/v1/page/sinks/{name}", Who: Readers, Summary: "Returns a sink's kind, destination, topics, mapping and columns, without secrets.",
 		Answer: api.SinkSetup{}, Serve: endpoint(func(r *http.Request) (any, error) { return page.Sink(r.Context(), r.PathValue("name")) }),
 	}, {

@@ -16,10 +16,17 @@ type PageNode interface{ Page() WebPage }
 type WebPage interface {
 	PageUpdates
 	PageLists
-	// Sink describes the settings of a sink, without secrets.
-	Sink(ctx context.Context, name string) (api.SinkSetup, error)
+	PageSinks
 	// Files holds index.html, and the files that it loads.
 	Files() fs.FS
+}
+
+// PageSinks describes the configured sinks, without secrets.
+type PageSinks interface {
+	Sinks() api.SinkSummaries
+	Sink(ctx context.Context, name string) (api.SinkSetup, error)
+	// Tables lists the tables whose name or sink match the query's words.
+	Tables(ctx context.Context, q api.RowQuery) (api.TableRows, error)
 }
 
 // PageUpdates gives the page's live data, oldest update first. It is kept in memory only.

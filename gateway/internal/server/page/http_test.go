@@ -89,8 +89,8 @@ func TestAStreamOutlastsTheTimeoutsAndRedacts(t *testing.T) {
 			s.Lanes[0].Sinks[0].State, s.Lanes[0].Sinks[0].LastError = "blocked", "cannot take "+record.Private("card \"4111\"\n")
 		}
 		s := newSite(t, n, admin.Tokens{Change: "change", Read: "read"})
-		for _, path := range []string{events, "/api/v1/page/history", "/api/v1/page/partitions", "/api/v1/page/topics", "/api/v1/page/sinks/files", "/api/v1/page/batches", "/api/v1/page/batches/0-1"} {
-			if status, _ := s.get(path, "wrong"); status != http.StatusUnauthorized {
+		for _, path := range strings.Fields("events history partitions topics tables sinks sinks/files batches batches/0-1") {
+			if status, _ := s.get("/api/v1/page/"+path, "wrong"); status != http.StatusUnauthorized {
 				t.Errorf("%s without a token: status %d", path, status)
 			}
 		}

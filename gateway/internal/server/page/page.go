@@ -27,6 +27,7 @@ var assets embed.FS
 
 // Node is what the page asks of its process.
 type Node interface {
+	sinkIndex
 	// Survey returns the status of all lanes, and the cluster if there is one. The problems are
 	// only needed if watched is true. The caller may change the result.
 	Survey(ctx context.Context, watched bool) (api.Status, *api.Cluster)
@@ -36,11 +37,18 @@ type Node interface {
 	Logs() []Log
 	// Batch describes one batch, with the attempts that only its lane's leader knows.
 	Batch(ctx context.Context, lane uint32, seq uint64) (api.Batch, error)
+}
+
+type sinkIndex interface {
 	// Configured returns the sinks of the configuration in force, by name. The caller must not
 	// change the result.
 	Configured() map[string]Sink
-	// Sink describes the settings of a sink, without secrets.
+	// Sinks summarizes each configured sink, and Sink describes the settings of one. Neither
+	// returns secrets.
+	Sinks() api.SinkSummaries
 	Sink(ctx context.Context, name string) (api.SinkSetup, error)
+	// Tables returns an entry for each lane, which is nil unless the lane's leader responds soon.
+	Tables(ctx context.Context) []*LaneTables
 }
 
 // Sink is what the page needs of a sink's settings.
@@ -118,6 +126,8 @@ type sample struct {
 	partitions func() []api.PartitionRow
 	// topics does the same for the topics.
 	topics func() []api.TopicRow
+	// tables asks the lanes' leaders at its first call.
+	tables func() tableList
 }
 
 // New makes a page. It shows nothing before [Page.Run] runs.
@@ -176,6 +186,7 @@ func (p *Page) take(ctx context.Context, number uint64) (watched bool) {
 	if watched {
 		s = p.newSample(api.Update{At: now.UTC(), Status: status, Cluster: cluster}, sinks)
 		s.number = number
+		s.tables = sync.OnceValue(func() tableList { return listTables(p.node.Tables(ctx)) })
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -262,6 +273,9 @@ func (p *Page) History(span time.Duration, sink string) api.History {
 func (p *Page) Batch(ctx context.Context, lane uint32, seq uint64) (api.Batch, error) {
 	return p.node.Batch(ctx, lane, seq)
 }
+
+// Sinks implements [admin.WebPage].
+func (p *Page) Sinks() api.SinkSummaries { return p.node.Sinks() }
 
 // Sink implements [admin.WebPage].
 func (p *Page) Sink(ctx context.Context, name string) (api.SinkSetup, error) {

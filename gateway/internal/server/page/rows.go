@@ -20,6 +20,17 @@ func matching[Row any](rows []Row, chosen func(*Row) bool) []*Row {
 	return found
 }
 
+// hasWords reports whether each word of a filter occurs in a text, in any case.
+func hasWords(text, filter string) bool {
+	text = strings.ToLower(text)
+	for word := range strings.FieldsSeq(strings.ToLower(filter)) {
+		if !strings.Contains(text, word) {
+			return false
+		}
+	}
+	return true
+}
+
 // orders holds the ways to sort a table, by the name of the column.
 type orders[Row any] map[string]func(a, b Row) int
 

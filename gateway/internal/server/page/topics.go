@@ -90,13 +90,11 @@ func (p *Page) Topics(ctx context.Context, q api.RowQuery) (api.TopicRows, error
 	if err != nil {
 		return api.TopicRows{}, err
 	}
-	words := strings.Fields(strings.ToLower(q.Match))
 	found := matching(s.topics(), func(row *api.TopicRow) bool {
 		if (q.Topic != "" && q.Topic != row.Topic) || (q.Sink != "" && !slices.Contains(row.Sinks, q.Sink)) {
 			return false
 		}
-		text := strings.ToLower(row.Topic + " " + strings.Join(row.Sinks, " "))
-		return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
+		return hasWords(row.Topic+" "+strings.Join(row.Sinks, " "), q.Match)
 	})
 	rows, err := topicOrders.page(found, q, topicRows)
 	return api.TopicRows{Rows: rows, Matching: len(found)}, err

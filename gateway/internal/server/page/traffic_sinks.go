@@ -48,7 +48,7 @@ type sinkPass struct {
 // follow counts the batches that the sink has taken since the last pass.
 func (c *sinkCounter) follow(p sinkPass) {
 	c.detached = p.Detached
-	if p.Detached || p.Joined > 0 { // the records of a backfill are not in the log
+	if p.Joined > 0 { // the records of a backfill are not in the log
 		c.received.Partial = true
 	}
 	if c.detached {

@@ -29,8 +29,10 @@ type browser struct {
 	mu      sync.Mutex
 	calls   int
 	waiting map[int]chan devtoolsMessage
-	// complaints holds exceptions and the console's messages, which include violations of the CSP.
+	// complaints holds the console's messages, which include failed requests and violations of the CSP.
 	complaints []string
+	// exceptions holds the uncaught errors and rejected promises of scripts. Any of them fails the test.
+	exceptions []string
 }
 
 type devtoolsMessage struct {
@@ -82,6 +84,9 @@ func newBrowser(t *testing.T) *browser {
 		to.Close()
 		from.Close()
 		reading.Wait()
+		if thrown := b.thrown(); thrown != "" {
+			t.Errorf("a script has failed: %s", thrown)
+		}
 	})
 	var tab struct{ TargetID, SessionID string }
 	b.call("Target.createTarget", object{"url": "about:blank"}, &tab)
@@ -106,11 +111,23 @@ func (b *browser) read(from *bufio.Reader) {
 		if answer := b.waiting[m.ID]; answer != nil {
 			answer <- m
 			delete(b.waiting, m.ID)
-		} else if slices.Contains([]string{"Runtime.exceptionThrown", "Runtime.consoleAPICalled", "Log.entryAdded"}, m.Method) {
+		} else if m.Method == "Runtime.exceptionThrown" {
+			b.exceptions = append(b.exceptions, string(m.Params))
+		} else if m.Method == "Runtime.consoleAPICalled" || m.Method == "Log.entryAdded" {
 			b.complaints = append(b.complaints, string(m.Params))
 		}
 		b.mu.Unlock()
 	}
+}
+
+// thrown returns the first script error since the last call, or "". The others are usually its repetitions.
+func (b *browser) thrown() (first string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.exceptions) > 0 {
+		first, b.exceptions = b.exceptions[0], nil
+	}
+	return first
 }
 
 func (b *browser) call(method string, params object, result any) {
@@ -163,6 +180,9 @@ func (b *browser) until(format string, args ...any) {
 	b.t.Helper()
 	expression := fmt.Sprintf(format, args...)
 	await.That(b.t, expression, func() bool {
+		if thrown := b.thrown(); thrown != "" {
+			b.t.Fatalf("a script has failed: %s", thrown)
+		}
 		return b.eval("new Promise((done) => setTimeout(done, 50)).then(() => Boolean((%s)))", expression) == true
 	}, func() string { return fmt.Sprint(b.eval("document.body.innerText"), b.complained()) })
 }

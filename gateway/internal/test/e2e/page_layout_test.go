@@ -86,7 +86,15 @@ func crowdedResponses() map[string]any {
 		}
 	}
 	records := object{"records": []object{seen(oddJSON, false), seen(`{"cut":"`+longName("", 250), true), seen(`{"a":1,}`, false)}}
+	summary := api.SinkSummary{
+		Name: longSink, Kind: "postgres", Host: longName("db", 100) + ":5432", Database: "shop", Destination: longName("table", 63), Topics: []string{longTopic},
+	}
+	tables := filled[api.TableRows]()
+	tables.Rows = append(tables.Rows, api.TableRow{Sink: longSink, Table: longName("table", 255), Written: longNumber, Refused: longNumber, LastRecord: at})
 	return map[string]any{
+		"page/sinks":                       api.SinkSummaries{Sinks: []api.SinkSummary{summary, filled[api.SinkSummary]()}},
+		"page/sinks/" + filler:             filled[api.SinkSetup](),
+		"page/tables":                      tables,
 		"batches/0-1/records":              records,
 		"topics/" + longTopic + "/records": records,
 		"parked/0/1":                       seen(oddJSON, false),
@@ -99,8 +107,7 @@ func crowdedResponses() map[string]any {
 			Sinks: []api.BatchSink{{Name: longSink, State: "done", Attempts: 12_345, StartedAt: &at, DoneAt: &at, Error: longError}},
 		},
 		"page/sinks/" + longSink: api.SinkSetup{
-			Name: longSink, Kind: "postgres", Host: longName("db", 100) + ":5432", Database: "shop", Destination: longName("table", 63),
-			Delivery: "exactly-once", Refused: "block", Topics: []string{longTopic},
+			SinkSummary: summary, Delivery: "exactly-once", Refused: "block",
 			Settings: []api.Setting{{Key: "dsn", Value: `"[redacted]"`}}, Mapping: []api.Setting{{Key: "when", Value: longName("key", 200)}},
 			Columns: []api.Column{{Name: longName("column", 63), Value: longName("json(value).", 200), Type: "timestamp", Unit: "ms"}},
 		},
@@ -110,10 +117,11 @@ func crowdedResponses() map[string]any {
 }
 
 // serveCrowded serves the real web UI for a simulated cluster of five nodes.
-func serveCrowded(t *testing.T, change func(*api.Status)) (url string) {
+func serveCrowded(t *testing.T, prepare func(*pagetest.Node)) (url string) {
 	t.Helper()
 	n := pagetest.Since(time.Hour)
-	n.Change, n.Cluster = change, &api.Cluster{}
+	n.Cluster = &api.Cluster{}
+	prepare(n)
 	for i := range 5 {
 		m := api.Member{Node: longName(fmt.Sprint("node", i), 64), Address: longName("host", 100) + ":8421", Wanted: true, Reachable: true, Release: "0.6.0"}
 		for _, l := range n.Lanes {
@@ -141,10 +149,10 @@ func TestThePageWithLongNamesAndOddRecords(t *testing.T) {
 	if os.Getenv("FOREBAY_E2E") == "" {
 		t.Skip("needs Chromium: set FOREBAY_E2E=1")
 	}
-	url := serveCrowded(t, crowdedStatus)
+	url := serveCrowded(t, func(n *pagetest.Node) { n.Change = crowdedStatus })
 	p := &pageTrial{browser: newBrowser(t)}
 	for _, view := range []struct{ name, path, text string }{
-		{"overview", "", "Completed batches"},
+		{"overview", "", "Timelines"},
 		{"ingestion", "intake", longTopic},
 		{"topics", "topics", "Not being consumed"},
 		{"topic", "topics/" + longTopic + "/0/1", "The record is in the log"},

@@ -135,25 +135,33 @@ func TestThePageWithManyTopicsAndSinks(t *testing.T) {
 const (
 	sinkTable  = `table[aria-label="Sinks"]`
 	topicTable = `table[aria-label="Topics"]`
+	tableTable = `table[aria-label="Tables"]`
+	sinkFilter = "Sink, topic, destination or state"
 )
 
-func (m *manyTrial) activate(control string) {
-	m.t.Helper()
-	m.focus(control)
-	m.press("Enter")
+func (b *browser) activate(control string) {
+	b.t.Helper()
+	b.focus(control)
+	b.press("Enter")
 }
 
 // fill replaces the text of a field.
-func (m *manyTrial) fill(field, text string) {
-	m.t.Helper()
-	m.focus(field)
-	m.eval("document.activeElement.select()")
-	m.typeText(text)
+func (b *browser) fill(field, text string) {
+	b.t.Helper()
+	b.focus(field)
+	b.eval("document.activeElement.select()")
+	b.typeText(text)
 }
 
-func (m *manyTrial) hasRows(table string, n int) {
-	m.t.Helper()
-	m.until("document.querySelectorAll(%q).length === %d", table+" tbody tr:not(.note)", n)
+func (b *browser) hasRows(table string, n int) {
+	b.t.Helper()
+	b.until("document.querySelectorAll(%q).length === %d", table+" tbody tr:not(.note)", n)
+}
+
+// beginsWithSinks waits until the table of sinks begins with some names, which are separated by commas.
+func (b *browser) beginsWithSinks(names string) {
+	b.t.Helper()
+	b.until("[...document.querySelectorAll(%q)].map((e) => e.innerText).join().startsWith(%q)", sinkTable+" tbody th", names+",")
 }
 
 func (m *manyTrial) showsTroubleFirst() {
@@ -162,27 +170,27 @@ func (m *manyTrial) showsTroubleFirst() {
 	m.inspect("many-overview")
 	m.activate("All 30 sinks")
 	m.hasRows(sinkTable, manySinks)
-	m.shows(sinkTable+" tbody", `^webhook\s+retrying\s+0\s+none for`)
+	m.shows(sinkTable+" tbody", `^webhook\s+retrying\s+http\s+`+m.topics[1]+`\s+http://127.0.0.1:\d+/\S*\s+0\s+none for`)
 	m.quiet("status of 401")
 }
 
 func (m *manyTrial) showsADeadProducer() {
-	m.shows(sinkTable, `s07\s+\w+\s+(0\.\d+|1(\.\d)?)\s+\d s ago`)
+	m.shows(sinkTable, `s07\s+\w+\s+sqlite\s+`+m.topics[7]+`\s+records\s+\S+/s07\.db\s+(0\.\d+|1(\.\d)?)\s+\d s ago`)
 	m.silent.Store(true)
-	m.shows(sinkTable, `s07\s+\w+\s+0\s+(\d\d s|\d+ min.*) ago`)
-	m.shows(sinkTable, `(?=[^]*\nall\s+\w+\s+2\d\d\s)(?=[^]*\ns03\s+\w+\s+[45]\d\s)`)
+	m.shows(sinkTable, `s07\.db\s+0\s+(\d\d s|\d+ min.*) ago`)
+	m.shows(sinkTable, `(?=[^]*/all\.db\s+2\d\d\s)(?=[^]*/s03\s+[45]\d\s)`)
 	m.inspect("many-sinks")
 	m.activate("Records/s")
-	m.shows(sinkTable+" tbody", `^all\s.*\s+s03\s`)
+	m.beginsWithSinks("all,s03")
 	m.activate("Last record")
 	m.press("Enter")
 	m.shows("[aria-sort=ascending]", "Last record")
-	m.shows(sinkTable+" tbody", `^webhook\s.*\n.*\ns07\s`)
+	m.beginsWithSinks("webhook,s07")
 	m.press("Enter")
 	m.shows(`[aria-label="Sinks"] .aside`, "30, problems first")
-	m.fill("Sink, state or error", "s2")
+	m.fill(sinkFilter, "file /s2")
 	m.hasRows(sinkTable, 7)
-	m.fill("Sink, state or error", "w")
+	m.fill(sinkFilter, m.topics[1])
 }
 
 func (m *manyTrial) describesSinks() {
@@ -286,7 +294,7 @@ func (m *manyTrial) remembersAfterARestart() {
 	m.until("document.getElementById('lost').innerText === ''")
 	m.showsAnOldRecord()
 	m.visit("Overview")
-	m.shows(sinkTable+" tbody", `^webhook\s.*\n.*\ns07\s`) // a silent sink comes before the healthy ones
+	m.beginsWithSinks("webhook,s07") // a silent sink comes before the healthy ones
 	m.activate("s07")
 	m.until(lastRecord)
 	if after := m.eval(lastRecord); after != before {

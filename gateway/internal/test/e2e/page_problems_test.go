@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 
+	"forebay/gateway/internal/server/page/pagetest"
 	"forebay/internal/api"
 	"forebay/internal/notice"
 )
@@ -37,7 +38,7 @@ func TestThePageGroupsProblemsByCode(t *testing.T) {
 	if os.Getenv("FOREBAY_E2E") == "" {
 		t.Skip("needs Chromium: set FOREBAY_E2E=1")
 	}
-	url := serveCrowded(t, sixtyTroubledSinks)
+	url := serveCrowded(t, func(n *pagetest.Node) { n.Change = sixtyTroubledSinks })
 	p := &pageTrial{browser: newBrowser(t)}
 	p.open(url)
 	p.shows(".problems li", `^Error\s+Sinks are failing: 60 sinks sinkFailing[^]*and 54 more[^]*forebay sinks resume --code sinkFailing`)

@@ -117,9 +117,7 @@ func (p *pageTrial) inspect(name string) {
 	if roles := p.unnamed(); len(roles) > 0 {
 		p.t.Errorf("%s: without a name: %v", name, roles)
 	}
-	if odd := p.eval(`document.body.innerText.match(/.*\b(undefined|NaN|Infinity|object Object)\b.*/)?.[0]`); odd != nil {
-		p.t.Errorf("%s shows %q", name, odd)
-	}
+	p.hasNoOddText(name)
 	for _, width := range []int{phoneWidth, laptopWidth} {
 		p.screen(width, "light")
 		if wide := p.eval(overflowing); wide != "" {
@@ -127,6 +125,14 @@ func (p *pageTrial) inspect(name string) {
 		}
 	}
 	p.photograph(name)
+}
+
+// hasNoOddText looks for the traces of a missing value, and for batch IDs with leading zeros.
+func (p *pageTrial) hasNoOddText(name string) {
+	p.t.Helper()
+	if odd := p.eval(`document.body.innerText.match(/.*(\b(undefined|NaN|Infinity|object Object)\b|\s\d+-0\d{19}).*/)?.[0]`); odd != nil {
+		p.t.Errorf("%s shows %q", name, odd)
+	}
 }
 
 // confirm presses a button, and then that of the dialog.

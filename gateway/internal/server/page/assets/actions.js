@@ -53,6 +53,7 @@ export function confirm({ title, text, verb, danger = false, fields = null, run 
         dialog.querySelector('button').focus();
       }
     } catch (error) {
+      if (!error.isOfRequest) reportError(error); // a bug must not pass for a failure of the node
       const refused = error.status === 401 || error.status === 403;
       let failure = error.status ? error.message : 'The node did not respond, but it may have applied the change anyway. Check the current state before you try again.';
       if (error.status === 401) failure = typed || hasToken() ? 'The token does not match node.token.' : 'This action requires the token in node.token.';

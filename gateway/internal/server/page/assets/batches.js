@@ -51,32 +51,31 @@ function listsChange() {
   return known.heardAt - progressAt < 1500;
 }
 
-// With most, the list shows only so many batches and has no pages.
-function list(state, title, columns, { most, aside, none }) {
-  const pager = most ? new Pager() : pagers[state];
+function list(state, title, columns, { aside, none }) {
+  const pager = pagers[state];
   const answer = polled(state, `page/batches?state=${state}&from=${pager.place}`, listsChange() ? 0 : QUIET_MS);
   const order = state === 'active' ? ['Older', 'Newer'] : ['Newer', 'Older'];
   return card(title, aside, answered(answer, ({ batches, next }) => [
-    table(title, [...COLUMNS, ...columns], batches.slice(0, most), { none }),
-    !most && pager.buttons(`${state} batches`, next, order),
+    table(title, [...COLUMNS, ...columns], batches, { none }),
+    pager.buttons(`${state} batches`, next, order),
   ]));
 }
 
-export function activeBatches(update, most) {
+function activeBatches(update) {
   const all = sum(update.status.lanes, (l) => l.batches.active);
   return list('active', 'Active batches', [
     ['Age', (b) => seconds(between(b.cutAt, update.at)), 'number'],
     ['Waiting for', (b) => waitsFor(update, b), 'wide'],
-  ], { most, aside: all > 0 && `${count(all)}, oldest first`, none: 'All batches have been delivered.' });
+  ], { aside: all > 0 && `${count(all)}, oldest first`, none: 'All batches have been delivered.' });
 }
 
-export function completedBatches(most) {
+function completedBatches() {
   return list('completed', 'Completed batches', [
     ['Scheduling delay', (b) => slowest(b, 'scheduling'), 'number'],
     ['Processing time', (b) => slowest(b, 'processing'), 'number'],
     ['Total delay', (b) => slowest(b, 'total'), 'number'],
     ['Attempts', (b) => count(Math.max(0, ...b.sinks.map((s) => s.attempts))), 'number'],
-  ], { most, aside: most ? link('batches', 'All batches') : 'Newest first, with the times of the slowest sink', none: 'The log contains no completed batches.' });
+  ], { aside: 'Newest first, with the times of the slowest sink', none: 'The log contains no completed batches.' });
 }
 
 const RANGES = 100;
@@ -116,7 +115,7 @@ function deliveriesCard(update, b) {
 
 function batchView(update, id) {
   const answer = polled(`batch ${id}`, `page/batches/${encodeURIComponent(id)}`, 2000);
-  if (!answer.data) return card(`Batch ${id}`, link('batches', 'All batches'), answered(answer));
+  if (!answer.data) return card(`Batch ${batchName(id)}`, link('batches', 'All batches'), answered(answer));
   const b = answer.data;
   const newest = Number(update.status.lanes.find((l) => l.lane === b.lane)?.batches.lastCut.split('-')[1] ?? 0);
   const neighbours = [b.seq > 1 && link(`batches/${b.lane}-${b.seq - 1}`, 'Previous batch'), b.seq < newest && link(`batches/${b.lane}-${b.seq + 1}`, 'Next batch')];

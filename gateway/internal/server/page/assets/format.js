@@ -53,8 +53,11 @@ export function time(at, withMillis = false) {
 
 export const between = (from, to) => (from && to ? Math.max(Date.parse(to) - Date.parse(from), 0) / 1000 : null);
 
-/** A batch's name without leading zeros, as the commands take it. */
-export const batchName = (id) => id.replace(/-0+(?=\d)/, '-');
+// A padded ID that is part of a file's name or of a quoted value must stay as it is.
+const PADDED_BATCH = /(?<=^|[\s,(])(\d+)-(?=\d{20}(?![\w/-]|\.\w))0{1,19}/g;
+
+/** Removes the leading zeros from a batch's ID, or from all IDs in a text. The commands accept that form. */
+export const batchName = (text) => text.replace(PADDED_BATCH, '$1-');
 
 /** Turns a name of the API, such as "outOfRange", into words. */
 export const words = (name) => name.replace(/[A-Z]/g, (c) => ` ${c.toLowerCase()}`);

@@ -6,7 +6,11 @@ import { UNKNOWN, bytes, count, plural, rate, short, sum, time } from './format.
 import { answered, badge, bar, card, dim, facts, sinkLink, toneOf, topicLink, worstFirst } from './parts.js';
 import { Listing, table } from './tables.js';
 
-const holdName = (heldBy) => (heldBy === 'backpressure' ? 'back-pressure' : heldBy);
+// All other reasons are the names of settings.
+const HOLDS = {
+  backpressure: 'back-pressure', log: 'the log', drain: 'a drain', 'wal.maxBatches': 'the number of batches in the log',
+};
+const holdName = (heldBy) => HOLDS[heldBy] ?? heldBy;
 const holds = (parts) => [...new Set(parts.map((p) => p.heldBy).filter(Boolean))].map(holdName).join(', ');
 const perSecond = (limit) => (limit ? `${count(limit)} records/s` : 'none');
 const rateLimit = (limit) => (limit ? `a rate limit of ${perSecond(limit)}` : 'no rate limit');

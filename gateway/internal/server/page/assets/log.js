@@ -50,7 +50,7 @@ export function logView(update) {
       ['Size', (l) => bytes(l.log.bytes), 'number'],
       ['Covers data since', (l) => time(l.log.reach?.since), 'number'],
       ['First entry', (l) => count(l.log.first), 'number'],
-      ['Floor', (l) => count(l.log.floor), 'number'],
+      ['Oldest needed entry', (l) => count(l.log.floor), 'number'],
       ['Last entry', (l) => count(l.log.last), 'number'],
       ['Newest batch', (l) => batchLink(l.batches.lastCut), 'number'],
       ['Retained for', (l) => {

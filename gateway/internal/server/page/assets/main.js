@@ -4,7 +4,7 @@ import { editToken, tokenField } from './actions.js';
 import { batchesView } from './batches.js';
 import { clusterView } from './cluster.js';
 import { fieldText, h, render } from './dom.js';
-import { plural, time } from './format.js';
+import { batchName, plural, time } from './format.js';
 import { intakeView } from './intake.js';
 import { gapsView, logView, parkedView } from './log.js';
 import { follow, hasToken, setToken, state, stored, sweep } from './node.js';
@@ -65,7 +65,7 @@ function announce(problems) {
   const current = problems.map((p) => `${codeOf(p)} ${p.subject}`).sort().join();
   if (current === announced) return;
   announced = current;
-  render(byId('said'), problems.length ? `${plural(problems.length, 'problem')}. ${problems[0].text}` : 'All problems are resolved.');
+  render(byId('said'), problems.length ? `${plural(problems.length, 'problem')}. ${batchName(problems[0].text)}` : 'All problems are resolved.');
 }
 
 function draw() {
@@ -78,12 +78,13 @@ function draw() {
   render(byId('link'), lost ? badge('disconnected', 'error') : status && h('span.badge.good', {}, `connected to ${status.node}`));
   render(byId('lost'), lostNotice(state));
   // An outdated "No problems" would be misleading.
-  render(byId('problems'), update && (!lost || status.problems.length > 0) && problemList(update));
+  render(byId('problems'), update && (!lost || status.problems.length > 0) && problemList(update, at.view === overview));
   render(byId('view'), content(at));
   render(byId('footer'), status && `Forebay ${status.version} on ${status.node}. Times are shown in the ${ZONE} time zone.`);
   document.body.classList.toggle('stale', Boolean(lost));
+  document.body.classList.toggle('overview', at.view === overview);
   const alarm = lost ? 'Disconnected' : locked ? 'Token required' : status?.problems.length > 0 && plural(status.problems.length, 'problem');
-  const title = [alarm, at.item || at.name, gateway, 'Forebay'].filter(Boolean).join(' · ');
+  const title = [alarm, batchName(at.item) || at.name, gateway, 'Forebay'].filter(Boolean).join(' · ');
   if (document.title !== title) document.title = title;
   if (status) announce(status.problems);
   if (status && !performance.getEntriesByName('drawn').length) performance.mark('drawn');

@@ -51,9 +51,13 @@ async function send(path, { body = null, withToken = token, signal = AbortSignal
   throw Object.assign(new Error(problem.error ?? `HTTP status ${response.status}`), { status: response.status, known: problem.known });
 }
 
-/** Makes a request, which is a POST if it has a body. An error has the answer's status, if any. */
+/** Makes a request, which is a POST if it has a body. An error has isOfRequest, and the answer's status, if any. */
 export async function ask(path, options = {}) {
-  return (await send(path, options)).json();
+  try {
+    return await (await send(path, options)).json();
+  } catch (error) {
+    throw Object.assign(error, { isOfRequest: true });
+  }
 }
 
 const answers = new Map();

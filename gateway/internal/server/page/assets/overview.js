@@ -1,7 +1,7 @@
 // The first screen: the main figures, and the timelines.
 
+import { auditOf } from './audit.js';
 import { backfillOf } from './backfill.js';
-import { activeBatches, completedBatches } from './batches.js';
 import { INPUT, delays, timelines } from './charts.js';
 import { nodeTable, nodesOf } from './cluster.js';
 import { h } from './dom.js';
@@ -38,22 +38,25 @@ function tiles(update) {
     tile('cluster', 'Nodes', `${up} of ${nodes.length}`, 'up', `leader in ${led} of ${plural(status.lanes.length, 'lane')}`, worst(/^(lane|node|cluster)/)));
 }
 
+// Beside more sinks, the receivers and nodes would not fit on the screen.
+const FEW_SINKS = 4;
+
 export function overview(update) {
+  const hasRoom = sinksOf(update).length <= FEW_SINKS;
   return [
     tiles(update),
     h('div.columns', {},
       timelines('Timelines', [INPUT, ...delays(update)]),
       h('div.side', {},
-        briefSinkCard(update),
-        card('Receivers', null, receiverTable(update, true)),
-        card('Nodes', null, nodeTable(update, true)))),
-    completedBatches(5),
-    activeBatches(update, 5),
+        briefSinkCard(update, hasRoom),
+        hasRoom && [card('Receivers', null, receiverTable(update, true)), card('Nodes', null, nodeTable(update, true))])),
   ];
 }
 
 function sinksNote(sinks, held) {
   if (held) return `up to ${seconds(Math.max(...sinks.map((s) => s.behindSeconds)))} behind`;
+  const differing = sinks.filter((s) => auditOf(s)?.state === 'differs').length;
+  if (differing) return plural(differing, 'destination differs', 'destinations differ');
   const detached = sinks.filter(backfillOf).length;
   if (detached) return `${count(detached)} to backfill`;
   const waiting = sinks.filter((s) => s.aheadOfLog).length;

@@ -18,7 +18,7 @@ export const few = (items, most) => [
 ];
 
 /** A text of the node. What it has in backquotes is a command. */
-export const prose = (text) => text.split(/`([^`]*)`/).map((part, i) => (i % 2 ? h('code', {}, part) : part));
+export const prose = (text) => batchName(text).split(/`([^`]*)`/).map((part, i) => (i % 2 ? h('code', {}, part) : part));
 
 const TONES = {
   good: ['idle', 'gathering', 'delivering', 'done', 'consuming', 'leader', 'running', 'backfilling', 'reading', 'listening'],

@@ -84,8 +84,8 @@ function acknowledgedNote(warnings = []) {
     warnings.map((warning) => h('p', {}, prose(warning.text), ' ', codeTag(codeOf(warning)))));
 }
 
-/** The problems of `forebay status`, worst first. Every view begins with them. */
-export function problemList(update) {
+/** The problems of `forebay status`, worst first. Every view begins with them. A brief list has one message for each code. */
+export function problemList(update, isBrief) {
   const groups = groupsOf(update);
   const acknowledged = acknowledgedNote(update.status.acknowledged);
   if (!groups.length) {
@@ -94,7 +94,7 @@ export function problemList(update) {
   }
   const others = groups.slice(FIRST_GROUPS);
   const shown = allGroups ? groups : groups.slice(0, FIRST_GROUPS);
-  const firstExamples = Math.max(FIRST_GROUPS + 1 - groups.length, 1);
+  const firstExamples = isBrief ? 1 : Math.max(FIRST_GROUPS + 1 - groups.length, 1);
   const isExpanded = (allGroups && others.length > 0) || shown.some((g) => g.count > 1 && opened.has(g.code));
   return h('section.problems', { 'aria-label': 'Problems' },
     h('h2.unseen', {}, plural(update.status.problems.length, 'problem')),

@@ -2,7 +2,7 @@
 
 import { confirm, sinkPath } from './actions.js';
 import { h } from './dom.js';
-import { bytes, count, plural, sum, time } from './format.js';
+import { batchName, bytes, count, plural, sum, time } from './format.js';
 import { button, facts, prose } from './parts.js';
 import { table } from './tables.js';
 
@@ -10,7 +10,7 @@ const warnings = (r) => r.warnings.map((text) => h('p', {}, prose(text)));
 
 const summary = (r) => [
   facts([
-    ['First batches', r.to],
+    ['First batches', batchName(r.to)],
     ['To be redelivered', `${plural(r.records, 'record')} in ${plural(r.batches, 'batch', 'batches')}`],
     r.since && ['Oldest batch cut at', time(r.since)],
     r.refused > 0 && ['Previously refused, and not redelivered', plural(r.refused, 'record') + (r.retriable ? '. To include refused records, run the rewind from the command line with --with-refused.' : '')],
@@ -31,7 +31,7 @@ const carryOut = (name, to, preview) => confirm({
   run: async (request) => {
     const r = await request(sinkPath(name, 'rewind'), { to });
     return [
-      h('p', {}, `Sink ${name} is paused and has been rewound to ${r.to}.`), warnings(r),
+      h('p', {}, `Sink ${name} is paused and has been rewound to ${batchName(r.to)}.`), warnings(r),
       r.statements.length > 0 && [h('p', {}, 'Before you resume the sink, delete the rows that will be redelivered:'), h('pre.statement', {}, r.statements.join('\n'))],
       h('p', {}, 'If the mapping was wrong, correct it in the configuration file. Then resume the sink.'),
     ];

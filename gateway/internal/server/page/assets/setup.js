@@ -4,6 +4,7 @@ import { h } from './dom.js';
 import { plural, sum } from './format.js';
 import { polled } from './node.js';
 import { answered, badge, card, dim, facts, few, sinkLink } from './parts.js';
+import { hasSeveralTables, sinkTableCard } from './sinktables.js';
 import { Listing, table } from './tables.js';
 import { topicCard } from './topics.js';
 
@@ -23,9 +24,12 @@ function unquoted(value) {
 
 const keys = (list) => list.length > 0 && h('dl.keys', {}, list.map(({ key, value }) => h('div', { key }, h('dt', {}, key), h('dd', {}, code(unquoted(value))))));
 
-function topicsOf({ topics, lettersOnly }) {
+/** The summary of each configured sink, by name. It is empty until the node has responded. */
+export const summaries = () => new Map(polled('summaries', 'page/sinks', AGAIN_MS).data?.sinks.map((s) => [s.name, s]));
+
+export function topicsOf({ topics, lettersOnly }, most) {
   if (lettersOnly) return 'none';
-  return topics.length ? few(topics, 6) : 'all';
+  return topics.length ? few(topics, most) : 'all';
 }
 
 function refusedOf({ refused }) {
@@ -36,7 +40,7 @@ function refusedOf({ refused }) {
 const destinationCard = (setup) => card('Destination', null,
   facts([
     ['Kind', setup.kind], setup.host && ['Host', code(setup.host)], setup.database && ['Database', code(setup.database)],
-    setup.destination && ['Writes to', code(setup.destination)], ['Topics', topicsOf(setup)],
+    setup.destination && ['Writes to', code(setup.destination)], ['Topics', topicsOf(setup, 6)],
     setup.lettersFrom && ['Dead letters from', few(setup.lettersFrom.map(sinkLink), 6)],
     ['Delivery', setup.delivery], ['Refused records', refusedOf(setup)], setup.gather && ['Gather time', setup.gather],
   ]),
@@ -75,10 +79,11 @@ function mappingCard({ name, mapping, columns }, lanes) {
 }
 
 /** The cards that stand before and after the timelines of a sink. */
-export function setupCards({ name, lanes }) {
+export function setupCards(update, { name, lanes }) {
   if (!lanes.some((l) => l.configured)) return [];
   const answer = polled(`setup ${name}`, `page/sinks/${encodeURIComponent(name)}`, AGAIN_MS);
   const setup = answer.data;
   if (!setup) return [card('Destination', null, answered(answer))];
-  return [h('div.halves', {}, destinationCard(setup), mappingCard(setup, lanes)), !setup.lettersOnly && topicCard(name)];
+  const tables = sinkTableCard(update, hasSeveralTables(setup), name);
+  return [[tables, h('div.halves', {}, destinationCard(setup), mappingCard(setup, lanes))], !setup.lettersOnly && topicCard(name)];
 }

@@ -9,7 +9,8 @@ import { UNKNOWN, count, plural, seconds, sum, time } from './format.js';
 import { badge, batchLink, button, card, empty, facts, labelOf, link, sinkLink, toneOf, worstFirst } from './parts.js';
 import { aboutSink, codeOf, sinkProblemCards } from './problems.js';
 import { rewindButton, rewindNote, rewoundActions } from './rewind.js';
-import { setupCards } from './setup.js';
+import { setupCards, summaries, topicsOf } from './setup.js';
+import { hasSeveralTables, sinkTableCard } from './sinktables.js';
 import { skipButton } from './skip.js';
 import { Listing, table } from './tables.js';
 import { isSilent, lastRecord, rateOf, trafficFacts } from './traffic.js';
@@ -27,7 +28,7 @@ export function stateOf(s) {
 }
 
 /** Sums up each sink over the lanes. */
-export function sinksOf({ status, sinkTraffic, room }) {
+export function sinksOf({ status, sinkTraffic, sinkReceived, room }) {
   const byName = new Map();
   for (const lane of status.lanes) {
     for (const s of lane.sinks) {
@@ -44,7 +45,8 @@ export function sinksOf({ status, sinkTraffic, room }) {
     const total = (field) => sum(lanes, (l) => l[field]);
     const counted = (field) => (lanes.every((l) => l.counts) ? sum(lanes, (l) => l.counts[field]) : null);
     return {
-      name, lanes, codes, traffic: sinkTraffic[name] ?? {}, state: working ? (late ? 'lagging' : 'running') : worst.state,
+      name, lanes, codes, traffic: sinkTraffic[name] ?? {}, received: sinkReceived?.[name],
+      state: working ? (late ? 'lagging' : 'running') : worst.state,
       behind: total('behind'), behindSeconds: Math.max(...lanes.map((l) => l.behindSeconds)),
       written: counted('written'), leftOut: counted('leftOut'), aheadOfLog: total('aheadOfLog'),
       parked: total('parked'), dropped: total('dropped'), sent: total('sent'), redriven: total('redriven'),
@@ -69,8 +71,8 @@ const writesNothing = (s) => s.written === 0 && s.leftOut > 0;
 
 const noteOf = (s) => s.lastError || (s.state !== 'backfilling' && rewindNote(s)) || historyNote(s)
   || (s.lanes && auditNote(s))
-  || (s.heldBy && `The sink is limited by its ${s.heldBy}.`)
-  || (writesNothing(s) && `The sink has written no records, because its mapping has omitted ${plural(s.leftOut, 'record')}.`)
+  || (s.heldBy && `The sink is limited by its setting ${s.heldBy}.`)
+  || (writesNothing(s) && `The sink has written no records since it was last started, because its mapping has omitted ${plural(s.leftOut, 'record')}.`)
   || (s.gathersUntil && `The sink is gathering batches until ${time(s.gathersUntil)}.`)
   || (s.lanes && verifiedSinceNote(s));
 
@@ -85,56 +87,85 @@ const batchesBehind = (s) => (backfillOf(s) ? UNKNOWN : count(s.behind));
 const timeBehind = (s) => (backfillOf(s) ? UNKNOWN : seconds(s.behindSeconds));
 const nextBatch = (l) => (l.behind ? batchLink(l.cursor) : 'not cut yet');
 
-const FIRST_COLUMNS = [
-  ['Sink', (s) => sinkLink(s.name), null, (s) => s.name],
-  ['State', (s) => badge(s.state), null, (s) => s.state],
+const received = ({ received: r }) => (r ? `${r.partial ? '≥ ' : ''}${count(r.records)}` : UNKNOWN);
+const partialNote = (sinks) => sinks.some((s) => s.received?.partial) && 'A count with ≥ lacks some of the sink’s records, usually because the log no longer had them when this node started.';
+
+const NAME = ['Sink', (s) => sinkLink(s.name), null, (s) => s.name];
+const TRAFFIC = [
   ['Records/s', (s) => rateOf(s.traffic), 'number', (s) => s.traffic.recordsPerSecond],
   ['Last record', (s) => lastRecord(s.traffic), 'number', (s) => Date.parse(s.traffic.lastRecord) || null],
 ];
 const NO_SINK = 'No sinks have been registered in the log yet.';
 const BRIEF_ROWS = 8;
 
-/** The worst sinks, for the overview. */
-export function briefSinkCard(update) {
+/** The worst sinks, for the overview. It has no column for the audit, so the state shows a failed one. */
+export function briefSinkCard(update, withNotes) {
   const sinks = ranked(update);
+  const state = (s) => (s.state === 'running' && auditWarns(s) ? auditBadge(s) : badge(s.state));
   return card('Sinks', sinks.length > BRIEF_ROWS && link('sinks', `All ${count(sinks.length)} sinks`), table('Sinks', [
-    ...FIRST_COLUMNS, ['Behind', timeBehind, 'number'],
-  ], sinks.slice(0, BRIEF_ROWS), { key: (s) => s.name, note: noteOf, none: NO_SINK }));
+    NAME, ['State', state], ...TRAFFIC, ['Behind', timeBehind, 'number'],
+  ], sinks.slice(0, BRIEF_ROWS), { key: (s) => s.name, note: withNotes ? noteOf : null, none: NO_SINK }));
 }
+
+// A sink that is no longer configured has no summary.
+const ofSummary = (show) => (s) => (s.summary ? show(s.summary) : null);
+const joined = (parts, separator) => parts.filter(Boolean).join(separator);
+
+// The most specific part of a destination, followed by where that part is.
+const placeOf = ({ destination, within, host, database }) => (
+  within ? [within, joined([host, destination], '/')] : [destination, !destination.includes(host) && joined([host, database], '/')]);
+
+function destinationCell(summary) {
+  const [target, where] = placeOf(summary);
+  return [hasSeveralTables(summary) ? link(`sinks/${encodeURIComponent(summary.name)}`, target) : target, where && h('small', {}, ' ', where)];
+}
+
+const searchText = (s) => joined([
+  s.name, labelOf(s.state), s.lastError, ...s.codes, auditOf(s)?.state, ...s.summary ? [s.summary.kind, ...s.summary.topics, ...placeOf(s.summary)] : [],
+], ' ');
 
 const listing = new Listing();
 
-function sinkCard(update) {
-  const sinks = ranked(update);
-  const rows = listing.filtered(sinks, (s) => `${s.name} ${labelOf(s.state)} ${s.lastError ?? ''} ${s.codes.join(' ')}`);
-  const extent = sinks.length > 1 && h('span', {}, count(rows.length), !listing.column && ', problems first');
-  return card('Sinks', [extent, listing.field('Sink, state or error', sinks.length)], table('Sinks', [
-    ...FIRST_COLUMNS,
-    ['Batches behind', batchesBehind, 'number', (s) => s.behind],
-    ['Time behind', timeBehind, 'number', (s) => s.behindSeconds],
-    ['Written', (s) => count(s.written), 'number', (s) => s.written],
-    ['Omitted', (s) => count(s.leftOut), 'number', (s) => s.leftOut],
-    ['Parked', (s) => (s.parked ? link('parked', count(s.parked)) : '0'), 'number', (s) => s.parked],
-    ['Dropped', (s) => count(s.dropped), 'number', (s) => s.dropped],
-    ...sinks.some(auditOf) ? [['Audit', auditBadge, null, (s) => auditOf(s)?.state]] : [],
-    ['Actions', actions, 'actions'],
-  ], rows, { listing, key: (s) => s.name, note: noteOf, none: NO_SINK }));
+function sinkCards(update) {
+  const byName = summaries();
+  const sinks = ranked(update).map((s) => Object.assign(s, { summary: byName.get(s.name) }));
+  const rows = listing.filtered(sinks, searchText);
+  const shown = rows.length < sinks.length ? `${count(rows.length)} of ${count(sinks.length)}` : count(rows.length);
+  const extent = sinks.length > 1 && h('span', {}, shown, !listing.column && ', problems first');
+  const partial = partialNote(rows);
+  return [
+    card('Sinks', [extent, listing.field('Sink, topic, destination or state', sinks.length)], h('div.dense', {}, table('Sinks', [
+      NAME,
+      ['State', (s) => badge(s.state), null, (s) => s.state],
+      ['Kind', ofSummary((m) => m.kind), 'label', ofSummary((m) => m.kind)],
+      ['Topics', ofSummary((m) => topicsOf(m, 1)), 'wide', ofSummary((m) => m.topics.join())],
+      ['Destination', ofSummary(destinationCell), 'wide', ofSummary((m) => joined(placeOf(m), ' '))],
+      ...TRAFFIC,
+      ['Behind', (s) => [timeBehind(s), s.behind > 0 && h('small', {}, ' ', plural(s.behind, 'batch', 'batches'))], 'number', (s) => s.behindSeconds],
+      ['Received', received, 'number', (s) => s.received?.records],
+      ['Parked', (s) => (s.parked ? link('parked', count(s.parked)) : '0'), 'number', (s) => s.parked],
+      sinks.some((s) => s.dropped > 0) && ['Dropped', (s) => count(s.dropped), 'number', (s) => s.dropped],
+      sinks.some(auditOf) && ['Audit', auditBadge, null, (s) => auditOf(s)?.state],
+      ['Actions', actions, 'actions'],
+    ], rows, { listing, key: (s) => s.name, note: noteOf, none: NO_SINK })), partial && h('p.footnote', {}, partial)),
+    sinkTableCard(update, [...byName.values()].some(hasSeveralTables)),
+  ];
 }
 
 const BEHIND = { title: 'Time behind', name: 'behind', unit: UNITS.seconds, about: 'Age of the oldest batch that is waiting for delivery' };
 const OUTPUT = { title: 'Output rate', name: 'own', unit: UNITS.rate, about: 'Records that the sink processes per second, counted before its filters are applied' };
 
 export function sinksView(update, name) {
-  if (!name) return [sinkCard(update), timelines('All sinks', [BEHIND, ...delays(update)])];
+  if (!name) return [sinkCards(update), timelines('All sinks', [BEHIND, ...delays(update)])];
   const s = sinksOf(update).find((one) => one.name === name);
   if (!s) return card(`Sink ${name}`, null, empty('This sink does not exist. ', link('sinks', 'See all sinks.')));
-  const [settings, topics] = setupCards(s);
+  const [settings, topics] = setupCards(update, s);
   return [
     card(`Sink ${name}`, h('div.actions', {}, actions(s), rewindButton(s)),
       facts([
         ['State', badge(s.state)], ...trafficFacts(s.traffic),
         ...backfillFacts(s) ?? [['Behind', `${plural(s.behind, 'batch', 'batches')}, ${seconds(s.behindSeconds)}`]],
-        ['Written', count(s.written)], ['Omitted by the mapping', count(s.leftOut)],
+        ['Records received', received(s)],
         ['Parked', s.parked ? link('parked', count(s.parked)) : '0'], ['Redriven', count(s.redriven)],
         ['Dead letters sent', count(s.sent)], ['Dropped', count(s.dropped)],
         ...auditFacts(s),
@@ -150,7 +181,8 @@ export function sinksView(update, name) {
         ['Counted since', (l) => time(l.counts?.since), 'number'],
         ['Consecutive failures', (l) => count(l.retries), 'number'],
         ['Last success', (l) => time(l.lastSuccess), 'number'],
-      ], s.lanes, { key: (l) => l.lane, note: noteOf })),
+      ], s.lanes, { key: (l) => l.lane, note: noteOf }),
+      h('p.footnote', {}, 'Written and Omitted restart at 0 whenever a lane’s leader starts the sink. ', partialNote([s]))),
     sinkProblemCards(update, name),
     settings,
     !backfillOf(s) && timelines('Timelines', [OUTPUT, BEHIND, ...delays(update)], name), // they go by the log's batches

@@ -109,10 +109,12 @@ type Node struct {
 	Lanes []*Log
 	// Partitions is the number of partitions of the topic "clicks". Partition p lags by p.
 	Partitions int32
-	// Change may change each status.
-	Change func(*api.Status)
+	// Change may change each status before its problems are diagnosed, and Diagnosed afterwards.
+	Change, Diagnosed func(*api.Status)
 	// Cluster is returned with each status. It is nil for a single node.
 	Cluster *api.Cluster
+	// LaneTables may return the tables of each lane.
+	LaneTables func() []*page.LaneTables
 	// Surveys counts the samples.
 	Surveys atomic.Int64
 
@@ -138,7 +140,11 @@ func (n *Node) Survey(context.Context, bool) (api.Status, *api.Cluster) {
 	if n.Change != nil {
 		n.Change(&s)
 	}
-	return WithProblems(s), n.Cluster
+	s = WithProblems(s)
+	if n.Diagnosed != nil {
+		n.Diagnosed(&s)
+	}
+	return s, n.Cluster
 }
 
 // WithProblems adds the problems that a single node would report with this status.
@@ -177,11 +183,28 @@ func (*Node) Configured() map[string]page.Sink {
 	return map[string]page.Sink{"files": {Gets: func(string) bool { return true }}}
 }
 
+// Tables implements [page.Node].
+func (n *Node) Tables(context.Context) []*page.LaneTables {
+	if n.LaneTables == nil {
+		return nil
+	}
+	return n.LaneTables()
+}
+
+func summaryOf(sink string) api.SinkSummary {
+	return api.SinkSummary{Name: sink, Kind: "file", Destination: "/var/lib/forebay-out/files", Topics: []string{}}
+}
+
+// Sinks implements [page.Node].
+func (*Node) Sinks() api.SinkSummaries {
+	return api.SinkSummaries{Sinks: []api.SinkSummary{summaryOf("files")}}
+}
+
 // Sink implements [page.Node].
 func (*Node) Sink(_ context.Context, name string) (api.SinkSetup, error) {
 	return api.SinkSetup{
-		Name: name, Kind: "file", Destination: "/var/lib/forebay-out/files", Delivery: "exactly-once", Refused: "block",
-		Topics: []string{}, Settings: []api.Setting{}, Mapping: []api.Setting{}, Columns: []api.Column{},
+		SinkSummary: summaryOf(name), Delivery: "exactly-once", Refused: "block",
+		Settings: []api.Setting{}, Mapping: []api.Setting{}, Columns: []api.Column{},
 	}, nil
 }
 
