@@ -48,7 +48,7 @@ export function overview(update) {
     h('div.columns', {},
       timelines('Timelines', [INPUT, ...delays(update)]),
       h('div.side', {},
-        briefSinkCard(update, hasRoom),
+        briefSinkCard(update, hasRoom && !update.status.problems.length), // a note would repeat its banner
         hasRoom && [card('Receivers', null, receiverTable(update, true)), card('Nodes', null, nodeTable(update, true))])),
   ];
 }
