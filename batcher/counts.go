@@ -71,6 +71,7 @@ func (w *worker) count(a *attempt) {
 	}
 	w.metrics.written.Add(float64(c.Written))
 	w.metrics.leftOut.Add(float64(c.LeftOut))
+	record.AddTables(a.term, w.cfg.Name, c.tables, a.info.CutAt)
 	found := a.filtered.Findings()
 	if found.Rest != "" {
 		var misfits int64
@@ -84,5 +85,4 @@ func (w *worker) count(a *attempt) {
 	w.findings.Add(&found)
 	w.counts.Written += c.Written
 	w.counts.LeftOut += c.LeftOut
-	w.countTables(c.tables, a.info.CutAt)
 }

@@ -27,21 +27,23 @@ func TestTablesAreCountedOnceAndBounded(t *testing.T) {
 		l, sink, cfg := refusing(Park)
 		sink.write = failing(1, errDown)
 		cfg.Sink = routing{sink}
-		r := run(t, testConfig(cfg), l)
+		var totals record.TableTotals
+		r := runIn(totals.Attach(t.Context()), t, testConfig(cfg), l)
 		for offset := range int64(3) {
 			l.batch("t", 2*offset)
 			pass(time.Minute)
 		}
 		tables := map[string]record.TableCount{}
-		for _, c := range r.Tables()["a"] {
+		for _, c := range totals.BySink()["a"] {
 			tables[c.Table] = c
 		}
-		expect(t, "tables", len(tables), maxCountedTables)
+		expect(t, "tables", len(tables), record.MaxCountedTables)
 		expect(t, "written and refused", [2]int64{tables["orders"].Written, tables["orders"].Refused}, [2]int64{6, 3})
 		expect(t, "a table without records", tables["filtered"].Table, "")
 		for i := range 400 {
 			expect(t, "a table of the second batch", tables[fmt.Sprint("2_", i)].Written, 1)
 		}
 		r.end()
+		expect(t, "sinks after the end", len(totals.BySink()), 0)
 	})
 }

@@ -66,7 +66,6 @@ type worker struct {
 	history     history
 	speed       speedometer
 	counts      Counts
-	tables      map[string]record.TableCount
 	findings    record.Findings
 	unreported  record.Acceptance // the refusals since the last delivery
 	failedAgain failedRecords
@@ -109,6 +108,7 @@ func newWorker(b *Batcher, cfg SinkConfig) *worker {
 // error if it is the first to see the lead lost.
 func (w *worker) run(ctx context.Context) error {
 	defer w.close()
+	defer record.ForgetTables(ctx, w.cfg.Name)
 	for ctx.Err() == nil && !closed(w.stop) {
 		changed := w.changed()
 		state, known := w.log.Sink(w.cfg.Name)

@@ -8,7 +8,7 @@ type TableCount struct {
 	Table            string
 	Written, Refused int64
 	// CutAt is the time at which the newest batch with such a record was cut, in Unix milliseconds.
-	// The batcher sets it.
+	// Only [TableTotals] sets it.
 	CutAt int64
 }
 

@@ -172,7 +172,7 @@ func (local *localLane) work(stop, term context.Context, current *lead) (*member
 	go func() { received <- local.receive(receiving, current) }()
 	go func() {
 		budgets := local.node.encoding.Attach(local.node.caches.AttachAsCache(work))
-		delivered <- current.Batcher.Run(local.node.reservations.Attach(budgets))
+		delivered <- current.Batcher.Run(local.node.reservations.Attach(current.Tables.Attach(budgets)))
 	}()
 	defer local.followReloads(work, current)()
 	defer local.watchHistory(work, current)()

@@ -8,6 +8,7 @@ import (
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/node/inforce"
 	"forebay/gateway/internal/node/intake"
+	"forebay/internal/record"
 	"forebay/replicate"
 )
 
@@ -17,6 +18,8 @@ type Lead struct {
 	Term    *replicate.Term
 	Intake  *intake.Intake
 	Batcher *batcher.Batcher
+	// Tables has the batcher's counts for the sinks with several tables.
+	Tables record.TableTotals
 	// Claim is the same term, as package destinations needs it.
 	Claim   destinations.Lead
 	Changes Changes

@@ -35,7 +35,7 @@ func (local laneReader) tables(context.Context, struct{}) (page.LaneTables, erro
 	if lead == nil {
 		return page.LaneTables{}, forward.Refuse(api.ErrNotLeader, "this node does not lead lane %d", local.Number)
 	}
-	counted := page.LaneTables{Tables: lead.Batcher.Tables(), Since: map[string]time.Time{}}
+	counted := page.LaneTables{Tables: lead.Tables.BySink(), Since: map[string]time.Time{}}
 	for sink, counts := range lead.Batcher.Counts() {
 		counted.Since[sink] = counts.Since
 	}
