@@ -301,6 +301,8 @@ type SinkCounts struct {
 	// Since is the time at which counting started, which is when the lane's leader last started the
 	// sink.
 	Since time.Time `json:"since"`
+	// Partial is true if the sink may have delivered records before that time.
+	Partial bool `json:"partial,omitempty"`
 }
 
 // Partition is the ingestion state of one partition. End is -1 if it is unknown.

@@ -72,7 +72,7 @@ func SinksTable(t *terminal.Table, lanes []api.Lane, allErrors bool) {
 			cells = append(cells, s.Sent, s.Redriven)
 		}
 		if hasMeaningfulCounts(s.Sink) {
-			cells = append(cells, s.Counts.Written, s.Counts.LeftOut)
+			cells = append(cells, countText(s.Counts.Written, s.Counts.Partial), s.Counts.LeftOut)
 		} else if hasCounts {
 			cells = append(cells, "", "")
 		}
@@ -89,6 +89,14 @@ func errorIsAProblem(s api.Sink) bool { return s.State != "idle" && s.State != "
 // hasMeaningfulCounts is false until the lane's leader has delivered to the sink. A new leader counts
 // from 0, which would suggest that the sink has never written anything.
 func hasMeaningfulCounts(s api.Sink) bool { return s.Counts != nil && s.LastSuccess != nil }
+
+// countText marks a count that may have restarted, such as "11+".
+func countText(n int64, isPartial bool) string {
+	if isPartial {
+		return fmt.Sprint(n, "+")
+	}
+	return fmt.Sprint(n)
+}
 
 // reportsBehind is false if the lane is reported by a node of 0.2, whose status contains neither the
 // batch interval nor how far a sink is behind.

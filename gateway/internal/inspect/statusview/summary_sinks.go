@@ -30,6 +30,8 @@ type sinkSum struct {
 	cursors        []string
 	// reportsBehind is false if the node runs 0.2, which does not report how far a sink is behind.
 	reportsBehind bool
+	// hasEarlierRecords is true if the counts of some lane have restarted, or are unknown.
+	hasEarlierRecords bool
 	// rank is the position, among the problems of the status, of the code of the sink's worst
 	// problem. A sink without a problem ranks last.
 	rank int
@@ -104,6 +106,7 @@ func (sum *sinkSum) add(s api.Sink, l api.Lane) {
 	if s.LastSuccess != nil && (sum.LastSuccess == nil || s.LastSuccess.After(*sum.LastSuccess)) {
 		sum.LastSuccess = s.LastSuccess
 	}
+	sum.hasEarlierRecords = sum.hasEarlierRecords || s.Counts == nil || s.Counts.Partial
 	if hasMeaningfulCounts(s) {
 		sum.Counts = cmp.Or(sum.Counts, &api.SinkCounts{})
 		sum.Counts.Written += s.Counts.Written
@@ -150,7 +153,7 @@ func sinkSumsTable(t *terminal.Table, sums []sinkSum, shown int) {
 	for _, s := range sums[:shown] {
 		written := ""
 		if s.Counts != nil {
-			written = fmt.Sprint(s.Counts.Written)
+			written = countText(s.Counts.Written, s.hasEarlierRecords)
 		}
 		cells := []any{
 			s.Name, stateCell(t.Screen, s.state()), behindText(s.Sink, s.reportsBehind),

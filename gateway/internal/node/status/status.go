@@ -334,7 +334,7 @@ func (local laneStatus) sinkStatus(lane *replicate.Lane, lead *lanes.Lead) []api
 			}
 		}
 		if c, ok := counts[s.Name]; ok {
-			shown.Counts = &api.SinkCounts{Written: c.Written, LeftOut: c.LeftOut, Since: c.Since.UTC()}
+			shown.Counts = &api.SinkCounts{Written: c.Written, LeftOut: c.LeftOut, Since: c.Since.UTC(), Partial: deliveredBefore(lane, s, c.Since)}
 			shown.Columns = local.columnsOf(s.Name, lead)
 			shown.Warnings = lead.Batcher.Warnings(s.Name)
 			shown.Notices = notice.Texts(shown.Warnings)
@@ -397,4 +397,11 @@ func ShowObstacle(o *batcher.Obstacle) api.Obstacle {
 		Lane: o.Cursor.Lane, Cursor: o.Cursor.String(), Count: len(o.Records), Evidence: api.Evidence(o.Evidence),
 		Topic: first.Topic, Partition: first.Partition, Offset: first.Offset,
 	}
+}
+
+// deliveredBefore reports whether a sink may have delivered a batch before some time.
+func deliveredBefore(log *replicate.Lane, sink record.SinkState, at time.Time) bool {
+	_, isWhole := log.Reach()
+	first, isKnown := log.DoneOf(sink.Name, log.FirstSeq())
+	return sink.Delivered > 0 && (!isWhole || !isKnown || first.StartedAt < at.UnixMilli())
 }
