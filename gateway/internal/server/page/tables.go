@@ -47,6 +47,9 @@ func listTables(lanes []*LaneTables) tableList {
 		}
 	}
 	for k, sum := range sums {
+		if sum.Written == 0 { // the name may be no more than a value from a refused record
+			k.table = record.Private(k.table)
+		}
 		list.rows = append(list.rows, api.TableRow{Sink: k.sink, Table: k.table, Written: sum.Written, Refused: sum.Refused, LastRecord: *instant(sum.CutAt)})
 	}
 	slices.SortFunc(list.rows, func(a, b api.TableRow) int {
@@ -82,7 +85,7 @@ func (p *Page) Tables(ctx context.Context, q api.RowQuery) (api.TableRows, error
 			return false
 		}
 		since = later(since, list.since[row.Sink])
-		return hasWords(row.Sink+" "+row.Table, q.Match)
+		return hasWords(row.Sink+" "+record.Redact(row.Table), q.Match)
 	})
 	rows, err := tableOrders.page(found, q, tableRows)
 	return api.TableRows{Rows: rows, Matching: len(found), Since: since.UTC(), MissingLanes: list.missingLanes}, err

@@ -43,7 +43,7 @@ func TestTwoHundredTables(t *testing.T) {
 		}{
 			{api.RowQuery{}, row(70, 3), 50, 201},
 			{api.RowQuery{Sink: "shop", Sort: "-written"}, row(199, 0), 50, 200},
-			{api.RowQuery{Sink: "shop", Sort: "table", Skip: 190}, row(190, 0), 10, 200},
+			{api.RowQuery{Sink: "shop", Sort: "table", Skip: 190}, row(191, 0), 10, 200},
 			{api.RowQuery{Match: "T04 shop"}, row(40, 0), 10, 10},
 		} {
 			got, err := p.Tables(t.Context(), c.query)
@@ -59,6 +59,22 @@ func TestTwoHundredTables(t *testing.T) {
 		pass(time.Minute)
 		if got := asked.Load(); got != 1 {
 			t.Errorf("the leaders were asked %d times, want once for the sample that had requests", got)
+		}
+	})
+}
+
+func TestANameThatOnlyRefusedRecordsHaveProducedIsPrivate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := pagetest.Since(time.Minute)
+		n.LaneTables = func() []*page.LaneTables {
+			return []*page.LaneTables{{Tables: map[string][]record.TableCount{"shop": {{Table: "of_ann", Refused: 1, CutAt: 1}}}}}
+		}
+		p := running(t, n)
+		if all, err := p.Tables(t.Context(), api.RowQuery{}); err != nil || record.Redact(all.Rows[0].Table) != record.Redacted {
+			t.Errorf("a reader would see %+v: %v", all.Rows, err)
+		}
+		if found, err := p.Tables(t.Context(), api.RowQuery{Match: "ann"}); err != nil || found.Matching > 0 {
+			t.Errorf("a filter reveals the name: %+v, %v", found, err)
 		}
 	})
 }

@@ -37,7 +37,7 @@ export function sinkTableCard(update, isExpected, sink = '') {
       ['Written', (t) => count(t.written), 'number', 'written'],
       ['Refused', (t) => (t.refused ? badge(count(t.refused), 'warning') : '0'), 'number', 'refused'],
       rows.some((t) => problemsOf(update, t).length) && ['Warnings', (t) => problemsOf(update, t).map((code) => [h('code', {}, code), ' ']), 'wide'],
-    ], rows, { listing, key: (t) => `${t.sink} ${t.table}`, none: 'No table has received a record since the sink was last started.' }),
+    ], rows, { listing, key: (t) => `${t.sink} ${t.table} ${t.written ? '' : rows.indexOf(t)}`, none: 'No table has received a record since the sink was last started.' }),
     buttons,
     (data.since || data.missingLanes) && scopeNote(data),
   ]));
