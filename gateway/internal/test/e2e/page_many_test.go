@@ -242,13 +242,16 @@ func (m *manyTrial) showsRecordsOnlyToOperators() {
 }
 
 // rewind takes a sink through the preview to the rewind.
-func (m *manyTrial) rewind(sink string, partitions int) {
+func (m *manyTrial) rewind(sink, topics string, partitions int) {
 	m.t.Helper()
 	m.open("http://" + m.g.http + "/#/sinks/" + sink)
 	m.activate("Rewind sink " + sink)
 	m.fill("to", "yesterday noon")
 	m.press("Enter")
 	m.shows("dialog[open] .failure", "[Ii]nvalid log position")
+	if topics != "" {
+		m.fill("topics", topics)
+	}
 	m.fill("to", "oldest")
 	m.press("Enter")
 	m.hasRows("dialog[open]", partitions)
@@ -263,11 +266,13 @@ func (m *manyTrial) rewind(sink string, partitions int) {
 }
 
 func (m *manyTrial) rewinds() {
-	m.rewind("all", manyTopics)
-	m.confirm("Undo rewind of sink all", "Undo")
-	m.confirm("Resume sink all", "Resume")
+	for topics, partitions := range map[string]int{"": manyTopics, m.g.topicsRead()[0]: 1} {
+		m.rewind("all", topics, partitions)
+		m.confirm("Undo rewind of sink all", "Undo")
+		m.confirm("Resume sink all", "Resume")
+	}
 
-	m.rewind("s07", 1)
+	m.rewind("s07", "", 1)
 	m.shows(`[aria-label="Sink s07"]`, `Last record\s+none for`)
 	m.activate("Resume sink s07")
 	m.activate("Resume")

@@ -11,6 +11,7 @@ const warnings = (r) => r.warnings.map((text) => h('p', {}, prose(text)));
 const summary = (r) => [
   facts([
     ['First batches', batchName(r.to)],
+    r.topics && ['Only these topics', r.topics.join(', ')],
     ['To be redelivered', `${plural(r.records, 'record')} in ${plural(r.batches, 'batch', 'batches')}`],
     r.since && ['Oldest batch cut at', time(r.since)],
     r.refused > 0 && ['Previously refused, and not redelivered', plural(r.refused, 'record') + (r.retriable ? '. To include refused records, run the rewind from the command line with --with-refused.' : '')],
@@ -24,12 +25,12 @@ const summary = (r) => [
   warnings(r),
 ];
 
-const carryOut = (name, to, preview) => confirm({
+const carryOut = (name, order, preview) => confirm({
   title: `Rewind sink ${name}?`, verb: 'Rewind', danger: true,
   text: 'Forebay will pause the sink and move it back to the batches below. Delivery does not start until you resume the sink.',
   fields: summary(preview),
   run: async (request) => {
-    const r = await request(sinkPath(name, 'rewind'), { to });
+    const r = await request(sinkPath(name, 'rewind'), order);
     return [
       h('p', {}, `Sink ${name} is paused and has been rewound to ${batchName(r.to)}.`), warnings(r),
       r.statements.length > 0 && [h('p', {}, 'Before you resume the sink, delete the rows that will be redelivered:'), h('pre.statement', {}, r.statements.join('\n'))],
@@ -41,13 +42,18 @@ const carryOut = (name, to, preview) => confirm({
 const rewind = (name) => confirm({
   title: `Rewind sink ${name}`, verb: 'Preview',
   text: 'A rewind redelivers batches from the log to this sink, using its current mapping. The preview shows what would be redelivered, and changes nothing.',
-  fields: h('label.field', {}, 'Rewind to', h('input', { name: 'to', required: true, autocomplete: 'off' }),
-    h('small', {}, 'Enter oldest, a time such as 2026-01-31T12:00:00Z, a duration before now such as 90m, or batch IDs such as 0-42,1-40.')),
+  fields: [
+    h('label.field', {}, 'Rewind to', h('input', { name: 'to', required: true, autocomplete: 'off' }),
+      h('small', {}, 'Enter oldest, a time such as 2026-01-31T12:00:00Z, a duration before now such as 90m, or batch IDs such as 0-42,1-40.')),
+    h('label.field', {}, 'Only these topics', h('input', { name: 'topics', autocomplete: 'off' }),
+      h('small', {}, 'Separate names with commas. Leave this empty to redeliver all of the sink’s topics.')),
+  ],
   run: async (request, form) => {
     const to = form.get('to').trim();
-    const preview = await request(sinkPath(name, 'rewind'), { to, dryRun: true });
+    const topics = form.get('topics').split(/[\s,]+/).filter(Boolean);
+    const preview = await request(sinkPath(name, 'rewind'), { to, topics, dryRun: true });
     // A duration would move on while the operator reads, and the oldest batch may be released.
-    return () => carryOut(name, /^(oldest|earliest)$/i.test(to) ? to : preview.to, preview);
+    return () => carryOut(name, { to: /^(oldest|earliest)$/i.test(to) ? to : preview.to, topics }, preview);
   },
 });
 
