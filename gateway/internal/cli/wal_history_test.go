@@ -30,7 +30,7 @@ func TestRepairOfASinkThatWasSetBack(t *testing.T) {
 		t.Fatal("nothing was damaged")
 	}
 	code, out, say := forebay(t, "forebay\n", "wal", "repair", "--data-dir", data, "--lose-acknowledged")
-	if line := sinkLineOf(out, "fast"); code != exitOK || !strings.Contains(line, "will resume at batch 0-37;") {
+	if line, _, _ := strings.Cut(sinkLineOf(out, "fast"), ";"); code != exitOK || !strings.HasSuffix(strings.TrimSpace(line), "will resume at batch 0-37") {
 		t.Fatalf("repair: %d\n%s%s", code, out, say)
 	}
 	l = startLane(t, data)

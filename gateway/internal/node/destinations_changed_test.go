@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"forebay/internal/api"
+	"forebay/internal/record"
 	"forebay/internal/test/await"
 	"forebay/sinks"
 )
@@ -74,7 +75,7 @@ func TestWhatTheLogHasNoMoreIsAskedFor(t *testing.T) {
 	p.move("files", "gone")
 	p.move("night", "files")
 
-	missing := fmt.Sprintf("%v to %v", firstMissing, batchID(gone))
+	missing := record.ShortBatch(firstMissing) + " to " + record.ShortBatch(batchID(gone))
 	for range 2 { // the second start asks as well
 		r = p.start()
 		s := r.awaitSink("files", "failed")
