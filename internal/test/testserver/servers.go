@@ -61,7 +61,7 @@ func MariaDB(tb testing.TB, o Options) *Server {
 	server := Program(tb, "mariadbd", "/usr/sbin")
 	s := newServer(tb, o)
 	check(tb, s.run(tb.Context(), Program(tb, "mariadb-install-db"), "--no-defaults",
-		"--datadir="+s.Dir+"/data", "--auth-root-authentication-method=normal", "--skip-test-db"))
+		"--datadir="+s.Dir+"/data", "--tmpdir="+s.Dir, "--auth-root-authentication-method=normal", "--skip-test-db"))
 	s.bootMySQL(server, o.Args)
 	return s
 }
@@ -75,7 +75,7 @@ func MySQL(tb testing.TB, o Options) *Server {
 	}
 	s := newServer(tb, o)
 	check(tb, s.run(tb.Context(), server, "--no-defaults", "--initialize-insecure",
-		"--datadir="+s.Dir+"/data"))
+		"--datadir="+s.Dir+"/data", "--tmpdir="+s.Dir))
 	s.bootMySQL(server, append([]string{"--loose-mysqlx=OFF"}, o.Args...))
 	return s
 }
