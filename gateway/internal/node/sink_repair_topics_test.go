@@ -230,6 +230,16 @@ func TestADatabaseThatIsRestoredAroundARewindOfOneTopic(t *testing.T) {
 		"an early copy, above the cursor": func(w *twoTables) { early(w, 3); w.stopMidway(); w.restore() },
 		"an early copy, afterward":        func(w *twoTables) { early(w, 1); w.stopMidway(); finish(w); w.restore() },
 		"a copy from midway":              func(w *twoTables) { w.start().stopMidway(); w.backUp(); finish(w); w.restore() },
+		"a copy from midway, and a log that knows of no rewind": func(w *twoTables) {
+			w.start().stopMidway()
+			w.backUp()
+			finish(w)
+			_, lead := w.node.view()
+			if err := sinkstate.Rewind.Remove(w.t.Context(), lead.Term, "rows"); err != nil {
+				w.t.Fatal(err)
+			}
+			w.restore()
+		},
 		"a copy from midway, after another rewind": func(w *twoTables) {
 			w.start().stopMidway()
 			w.backUp()
@@ -242,6 +252,11 @@ func TestADatabaseThatIsRestoredAroundARewindOfOneTopic(t *testing.T) {
 			t.Parallel()
 			w := newTwoTables(t)
 			story(w)
+			w.wantAllOnce()
+			if w.send(); !w.isReadableBy06() {
+				t.Error("version 0.6 would hold the sink after the rewind")
+			}
+			w.node.repairRows(oldest(), "")
 			w.wantAllOnce()
 		})
 	}
@@ -263,22 +278,24 @@ func TestATopicThatIsAddedDuringARewindOfOneTopicStartsAfterIt(t *testing.T) {
 	}
 }
 
-// Version 0.6 would redeliver all topics, but holds a sink whose value is no JSON.
+// isReadableBy06 is false if version 0.6 would hold the sink, because its rewind is no JSON.
+func (w *twoTables) isReadableBy06() bool {
+	lane, _ := w.node.view()
+	text, _ := sinkstate.Rewind.Of(lane, "rows")
+	return json.Valid([]byte(text))
+}
+
+// Version 0.6 would redeliver all topics.
 func TestVersion06CannotReadARewindOfOneTopicUntilItHasFinished(t *testing.T) {
 	t.Parallel()
 	w := newTwoTables(t).start()
-	isReadable := func() bool {
-		lane, _ := w.node.view()
-		text, _ := sinkstate.Rewind.Of(lane, "rows")
-		return json.Valid([]byte(text))
-	}
-	if w.stopMidway(); isReadable() {
+	if w.stopMidway(); w.isReadableBy06() {
 		t.Error("version 0.6 could resume the unfinished rewind")
 	}
 	w.execute("DROP TRIGGER obstacle")
 	w.resume()
 	w.send()
-	if w.wantAllOnce(); !isReadable() {
+	if w.wantAllOnce(); !w.isReadableBy06() {
 		t.Error("version 0.6 would hold the sink after the rewind")
 	}
 }

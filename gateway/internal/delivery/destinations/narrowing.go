@@ -1,6 +1,7 @@
 package destinations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -135,6 +136,8 @@ func (r *Rewind) follow(next uint64, has selection.Narrowing) {
 	switch {
 	case has.Covers(next):
 		r.Narrowed, r.To, r.Until = has, min(r.To, next), max(r.Until, has.Until)
+		r.Uncounted = max(r.Uncounted, has.Until)
+		r.Phase = cmp.Or(r.Phase, Running) // a log from a backup may not know of any rewind
 	case r.Narrowed.Covers(next):
 		r.Narrowed = selection.Narrowing{}
 	}
