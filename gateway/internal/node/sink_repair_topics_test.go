@@ -278,6 +278,22 @@ func TestATopicThatIsAddedDuringARewindOfOneTopicStartsAfterIt(t *testing.T) {
 	}
 }
 
+func TestACopyFromMidwayWithoutPositionsCausesAWarning(t *testing.T) {
+	t.Parallel()
+	w := newTwoTables(t).start()
+	w.stopMidway()
+	w.execute("DROP TRIGGER obstacle", "DELETE FROM forebay_positions")
+	w.backUp()
+	w.resume()
+	w.send()
+	w.node.repairRows(oldest(), "")
+	w.restore()
+	w.send()
+	if len(w.node.logs.lines("restored from a copy without positions")) == 0 {
+		t.Error("the other topic was redelivered without a warning")
+	}
+}
+
 // isReadableBy06 is false if version 0.6 would hold the sink, because its rewind is no JSON.
 func (w *twoTables) isReadableBy06() bool {
 	lane, _ := w.node.view()

@@ -91,7 +91,7 @@ func (cl *claimer) followNarrowing(ctx context.Context, name string, sink *sinkb
 	}
 	if has == nil {
 		has = &selection.Narrowing{}
-		if len(r.Topics) > 0 && mark > 0 && mark < r.Until {
+		if wasEverRewound := r.Count > 0; wasEverRewound && mark > 0 {
 			cl.logger.Warn("the destination was restored from a copy without positions, so all topics are redelivered; "+
 				"if the copy was made during a rewind with --topic, the other topics now have duplicates, which `forebay audit` finds",
 				"sink", name, "lane", cl.number)
