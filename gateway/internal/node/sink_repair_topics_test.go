@@ -234,10 +234,7 @@ func TestADatabaseThatIsRestoredAroundARewindOfOneTopic(t *testing.T) {
 			w.start().stopMidway()
 			w.backUp()
 			finish(w)
-			_, lead := w.node.view()
-			if err := sinkstate.Rewind.Remove(w.t.Context(), lead.Term, "rows"); err != nil {
-				w.t.Fatal(err)
-			}
+			w.forgetRewind()
 			w.restore()
 		},
 		"a copy from midway, after another rewind": func(w *twoTables) {
@@ -252,7 +249,9 @@ func TestADatabaseThatIsRestoredAroundARewindOfOneTopic(t *testing.T) {
 			t.Parallel()
 			w := newTwoTables(t)
 			story(w)
-			w.wantAllOnce()
+			if w.wantAllOnce(); w.warnsOfCopy() {
+				t.Error("the node warns of duplicates, although the copy has positions")
+			}
 			if w.send(); !w.isReadableBy06() {
 				t.Error("version 0.6 would hold the sink after the rewind")
 			}
@@ -280,17 +279,36 @@ func TestATopicThatIsAddedDuringARewindOfOneTopicStartsAfterIt(t *testing.T) {
 
 func TestACopyFromMidwayWithoutPositionsCausesAWarning(t *testing.T) {
 	t.Parallel()
-	w := newTwoTables(t).start()
-	w.stopMidway()
-	w.execute("DROP TRIGGER obstacle", "DELETE FROM forebay_positions")
-	w.backUp()
-	w.resume()
-	w.send()
-	w.node.repairRows(oldest(), "")
-	w.restore()
-	w.send()
-	if len(w.node.logs.lines("restored from a copy without positions")) == 0 {
-		t.Error("the other topic was redelivered without a warning")
+	for name, afterward := range map[string]func(*twoTables){
+		"another rewind":                func(w *twoTables) { w.node.repairRows(oldest(), "") },
+		"a log that knows of no rewind": (*twoTables).forgetRewind,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newTwoTables(t).start()
+			w.stopMidway()
+			w.execute("DROP TRIGGER obstacle", "DELETE FROM forebay_positions")
+			w.backUp()
+			w.resume()
+			w.send()
+			afterward(w)
+			w.restore()
+			if w.send(); !w.warnsOfCopy() {
+				t.Error("the other topic was redelivered without a warning")
+			}
+		})
+	}
+}
+
+func (w *twoTables) warnsOfCopy() bool {
+	return len(w.node.logs.lines("restored from a copy without positions")) > 0
+}
+
+// forgetRewind leaves the log as a backup from before the rewind would.
+func (w *twoTables) forgetRewind() {
+	_, lead := w.node.view()
+	if err := sinkstate.Rewind.Remove(w.t.Context(), lead.Term, "rows"); err != nil {
+		w.t.Fatal(err)
 	}
 }
 

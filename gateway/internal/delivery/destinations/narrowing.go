@@ -91,7 +91,7 @@ func (cl *claimer) followNarrowing(ctx context.Context, name string, sink *sinkb
 	}
 	if has == nil {
 		has = &selection.Narrowing{}
-		if wasEverRewound := r.Count > 0; wasEverRewound && mark > 0 {
+		if mark > 0 { // a log from a backup may not know that the sink was rewound
 			cl.logger.Warn("the destination was restored from a copy without positions, so all topics are redelivered; "+
 				"if the copy was made during a rewind with --topic, the other topics now have duplicates, which `forebay audit` finds",
 				"sink", name, "lane", cl.number)
@@ -118,10 +118,10 @@ func (cl *claimer) readNarrowing(ctx context.Context, name string, sink *sinkbui
 		return mark.Next, nil, err
 	}
 	stored, err := positions.Parse(mark.Positions)
-	if err != nil || stored.Adoption != positions.Adoption(cl.lane) {
-		return mark.Next, nil, err
+	if stored.Adoption != positions.Adoption(cl.lane) { // its batch numbers are those of another log
+		stored.Narrowed = selection.Narrowing{}
 	}
-	return mark.Next, &stored.Narrowed, nil
+	return mark.Next, &stored.Narrowed, err
 }
 
 // follow adapts the rewind to a destination's next batch and its stored narrowing.
