@@ -301,7 +301,7 @@ func TestACopyFromMidwayWithoutPositionsCausesAWarning(t *testing.T) {
 }
 
 func (w *twoTables) warnsOfCopy() bool {
-	return len(w.node.logs.lines("restored from a copy without positions")) > 0
+	return len(w.node.logs.lines("has no stored positions")) > 0
 }
 
 // forgetRewind leaves the log as a backup from before the rewind would.

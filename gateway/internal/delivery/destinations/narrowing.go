@@ -92,8 +92,8 @@ func (cl *claimer) followNarrowing(ctx context.Context, name string, sink *sinkb
 	if has == nil {
 		has = &selection.Narrowing{}
 		if mark > 0 { // a log from a backup may not know that the sink was rewound
-			cl.logger.Warn("the destination was restored from a copy without positions, so all topics are redelivered; "+
-				"if the copy was made during a rewind with --topic, the other topics now have duplicates, which `forebay audit` finds",
+			cl.logger.Warn("the destination has no stored positions, so all topics are delivered; "+
+				"if it is a copy that was made during a rewind with --topic, the other topics get duplicates, which `forebay audit` finds",
 				"sink", name, "lane", cl.number)
 		}
 	}
