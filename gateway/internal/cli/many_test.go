@@ -55,12 +55,15 @@ func (d auditHarness) expect(code int, line string, texts ...string) string {
 	return out + errs
 }
 
-// startShop runs the sinks other, shop_a and shop_b, and waits until they have one batch with the values.
+// startShop runs the sinks other, shop_a and shop_b, and delivers the values to them. Each value gets its
+// own batch, because a cut may fall between records that arrive together.
 func startShop(t *testing.T, values ...string) auditHarness {
 	d := auditHarness{newHarness(t)}
-	d.produce(0, values...)
 	d.run(d.tableSinks("other", "shop_a", "shop_b"))
-	d.awaitSinks("idle", 2, "other", "shop_a", "shop_b")
+	for i, value := range values {
+		d.produce(0, value)
+		d.awaitSinks("idle", uint64(i+2), "other", "shop_a", "shop_b")
+	}
 	return d
 }
 
@@ -149,7 +152,7 @@ func TestSeveralSinksAreRewoundUndoneAndResumedAsPrinted(t *testing.T) {
 	d.expect(exitOK, "sinks rewind shop_* --to oldest", "2 sinks paused and rewound")
 	said := d.expect(exitOK, "sinks rewind * --undo", "2 sinks moved back", "skipped: sink other: it has no pending rewind")
 	d.types(only(t, said, "forebay sinks resume shop_a shop_b"))
-	d.awaitSinks("idle", 2, "shop_a", "shop_b")
+	d.awaitSinks("idle", 3, "shop_a", "shop_b")
 
 	d.exec("UPDATE other SET n = 0; UPDATE shop_a SET n = 0; UPDATE shop_b SET n = 0")
 	said = d.expect(exitOK, "sinks rewind shop_* --to oldest")
@@ -157,7 +160,7 @@ func TestSeveralSinksAreRewoundUndoneAndResumedAsPrinted(t *testing.T) {
 	statements, _, _ = strings.Cut(statements, "\n\n")
 	d.exec(statements)
 	d.types(only(t, said, "forebay sinks resume 'shop_*'"))
-	d.awaitSinks("idle", 2, "shop_a", "shop_b")
+	d.awaitSinks("idle", 3, "shop_a", "shop_b")
 	d.wantSums(map[string]int{"other": 0, "shop_a": 3, "shop_b": 3})
 }
 
@@ -183,7 +186,7 @@ func TestParkedRecordsOfSeveralSinksAreRedrivenAndDiscarded(t *testing.T) {
 	d.configure(strings.ReplaceAll(d.tableSinks("other", "shop_a", "shop_b"), "int(value)", "len(value)"))
 	d.order("sinks resume *")
 	d.expect(exitFailure, "parked redrive --all --sink none --sink shop_a", "redriven: 2", "failed for 1 of 2 sinks: none")
-	d.awaitSinks("idle", 3, "shop_a")
+	d.awaitSinks("idle", 5, "shop_a")
 	d.wantSums(map[string]int{"other": 1, "shop_a": 9, "shop_b": 1})
 
 	d.expect(exitOK, "parked discard --all --sink shop_*", "discarded: 2 in total, for 2 sinks")
@@ -252,7 +255,7 @@ func TestTheReportOfSixtySinksFitsOneScreen(t *testing.T) {
 func TestARewindOfSeveralSinksSkipsThoseWithoutTheTopic(t *testing.T) {
 	t.Parallel()
 	d := auditHarness{newHarness(t)}
-	d.produce(0, "1", "2")
+	d.produce(0, "3")
 	d.run(d.tableSinks("shop_a") + strings.Replace(d.tableSinks("shop_b"), "refused =", "topics = ['web:posts']\nrefused =", 1) +
 		fmt.Sprintf("[receivers.web.http]\nlisten = %q\ntopics = ['posts']\n", freeAddress(t)))
 	d.awaitSinks("idle", 2, "shop_a", "shop_b")

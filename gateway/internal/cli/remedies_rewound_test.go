@@ -9,7 +9,7 @@ import (
 func TestStatusNamesTheResumeThatARewoundSinkAccepts(t *testing.T) {
 	t.Parallel()
 	d := auditHarness{newHarness(t)}
-	d.produce(0, "1", "2")
+	d.produce(0, "3")
 	pattern := func(sink, more string) string {
 		return strings.Replace(d.tableSinks(sink), fmt.Sprintf("table = %q", sink), fmt.Sprintf(`table = "%s_{topic}"%s`, sink, more), 1)
 	}
