@@ -86,7 +86,8 @@ func (p *program) redrive(c *cobra.Command, r *remote, selected apiclient.Parked
 		}
 	}
 	done, err := plan.Run(c.Context())
-	if endNote(); err != nil {
+	endNote()
+	if err != nil {
 		return err
 	}
 	if err := r.output.write(p.out, done, func(t *terminal.Table) { showRedriven(t, done, o) }); err != nil {

@@ -249,10 +249,12 @@ func TestADatabaseThatIsRestoredAroundARewindOfOneTopic(t *testing.T) {
 			t.Parallel()
 			w := newTwoTables(t)
 			story(w)
-			if w.wantAllOnce(); w.warnsOfCopy() {
+			w.wantAllOnce()
+			if w.warnsOfCopy() {
 				t.Error("the node warns of duplicates, although the copy has positions")
 			}
-			if w.send(); !w.isReadableBy06() {
+			w.send()
+			if !w.isReadableBy06() {
 				t.Error("version 0.6 would hold the sink after the rewind")
 			}
 			w.node.repairRows(oldest(), "")
@@ -293,7 +295,8 @@ func TestACopyFromMidwayWithoutPositionsCausesAWarning(t *testing.T) {
 			w.send()
 			afterward(w)
 			w.restore()
-			if w.send(); !w.warnsOfCopy() {
+			w.send()
+			if !w.warnsOfCopy() {
 				t.Error("the other topic was redelivered without a warning")
 			}
 		})
@@ -323,13 +326,15 @@ func (w *twoTables) isReadableBy06() bool {
 func TestVersion06CannotReadARewindOfOneTopicUntilItHasFinished(t *testing.T) {
 	t.Parallel()
 	w := newTwoTables(t).start()
-	if w.stopMidway(); w.isReadableBy06() {
+	w.stopMidway()
+	if w.isReadableBy06() {
 		t.Error("version 0.6 could resume the unfinished rewind")
 	}
 	w.execute("DROP TRIGGER obstacle")
 	w.resume()
 	w.send()
-	if w.wantAllOnce(); !w.isReadableBy06() {
+	w.wantAllOnce()
+	if !w.isReadableBy06() {
 		t.Error("version 0.6 would hold the sink after the rewind")
 	}
 }

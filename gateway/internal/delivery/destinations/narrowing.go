@@ -98,7 +98,8 @@ func (cl *claimer) followNarrowing(ctx context.Context, name string, sink *sinkb
 		}
 	}
 	before := r.Narrowed
-	if r.follow(mark, *has); r.Narrowed.Equal(before) {
+	r.follow(mark, *has)
+	if r.Narrowed.Equal(before) {
 		return nil
 	}
 	return setRewind(ctx, cl.term, name, r)
@@ -118,10 +119,13 @@ func (cl *claimer) readNarrowing(ctx context.Context, name string, sink *sinkbui
 		return mark.Next, nil, err
 	}
 	stored, err := positions.Parse(mark.Positions)
+	if err != nil {
+		return mark.Next, nil, err
+	}
 	if stored.Adoption != positions.Adoption(cl.lane) { // its batch numbers are those of another log
 		stored.Narrowed = selection.Narrowing{}
 	}
-	return mark.Next, &stored.Narrowed, err
+	return mark.Next, &stored.Narrowed, nil
 }
 
 // follow adapts the rewind to a destination's next batch and its stored narrowing.

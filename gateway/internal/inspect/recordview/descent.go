@@ -116,7 +116,8 @@ func (d *descent) descend() {
 		d.at = place{seq: d.at.seq, index: d.at.index - 1}
 		return
 	}
-	if d.moveBefore(d.at.seq); !d.isDone() {
+	d.moveBefore(d.at.seq)
+	if !d.isDone() {
 		d.load()
 	}
 }
