@@ -167,11 +167,13 @@ func createdFiles(w scaffold.Written) string {
 	return strings.Join(folders, ", ")
 }
 
+const defineVariables = "If the configuration refers to variables with ${env:…}, define them in /etc/forebay/forebay.env."
+
 // initSteps lists the commands to type next.
 func initSteps(r scaffold.Written) string {
 	if r.Remote {
 		return "Copy the files in each node's directory to /etc/forebay on that node, and make them readable by the user forebay.\n" +
-			"Do not copy certs/ to the nodes, because anyone who has its CA key can join the cluster.\n" +
+			"Do not copy certs/ to the nodes, because anyone who has its CA key can join the cluster.\n" + defineVariables + "\n" +
 			"Then run these commands in /etc/forebay on each node:\n  forebay validate --connect\n  systemctl start forebay\n  forebay operator peers --wait\n"
 	}
 	first := configArgument(r.Configurations[0])

@@ -148,7 +148,7 @@ func cutoverLines(t *terminal.Table, w scaffold.Written, early []string) {
 	}
 	t.Line("To switch over:")
 	if w.Remote {
-		step("Copy the files in each node's directory to /etc/forebay on that node, and make them readable by the user forebay. Do not copy certs/.")
+		step("Copy the files in each node's directory to /etc/forebay on that node, and make them readable by the user forebay. Do not copy certs/. " + defineVariables)
 	}
 	rehearse := "forebay validate --connect --fail-on-difference" + first
 	step("Read the plan, and resolve each difference between what the connectors have stored and what Forebay would store. "+

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -43,19 +42,14 @@ func (d *decoder) resolve(key, match string) string {
 	parts := reference.FindStringSubmatch(match)
 	switch kind, name := parts[1], parts[2]; kind {
 	case "env":
-		value, ok := os.LookupEnv(name)
-		if !ok {
-			d.add(key, "the environment variable %s is not set", name)
+		value, err := d.variable(name)
+		if err != nil {
+			d.add(key, "%v", err)
 		}
 		return value
 	case "file":
 		path := find(name, d.dir, ".")
-		file, known := d.files[path]
-		if !known {
-			text, err := readFile(path, maxFile)
-			file = fileText{text: referredText(text), err: err, regular: setting.IsRegular(path)}
-			d.files[path] = file
-		}
+		file := d.readOnce(path)
 		if file.err != nil {
 			advice := "create the file, or correct the path"
 			if hidden := systemd.OwnSandbox().CheckReadable(path); hidden != nil {
@@ -68,6 +62,16 @@ func (d *decoder) resolve(key, match string) string {
 		d.add(key, "invalid reference %s: expected ${env:NAME} or ${file:path}", match)
 		return match
 	}
+}
+
+func (d *decoder) readOnce(path string) fileText {
+	file, known := d.files[path]
+	if !known {
+		text, err := readFile(path, maxFile)
+		file = fileText{text: referredText(text), err: err, regular: setting.IsRegular(path)}
+		d.files[path] = file
+	}
+	return file
 }
 
 // fileText is the content of a ${file:…}. Each file is read once, because a pipe gives its text

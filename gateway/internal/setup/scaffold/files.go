@@ -80,7 +80,16 @@ func (l *layout) writeDraft(files []file) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return filepath.Join(dir, files[0].path), createAll(dir, files)
+	if err := createAll(dir, files); err != nil {
+		return "", err
+	}
+	// The draft uses the variables that are defined in the directory to which it will be written.
+	variables, err := filepath.Abs(filepath.Join(l.dir, config.EnvFile))
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(dir, files[0].path)
+	return path, os.Symlink(variables, filepath.Join(filepath.Dir(path), config.EnvFile))
 }
 
 // holdsFiles passes the root of an empty file system.

@@ -484,3 +484,18 @@ func TestIdentifier(t *testing.T) {
 		}
 	}
 }
+
+func TestTheKafkaPasswordMayComeFromTheEnvFile(t *testing.T) {
+	t.Setenv(KafkaPassword, "")
+	must(t, os.Unsetenv(KafkaPassword))
+	o := options(t, "out", nil)
+	o.KafkaUser, o.Records, o.Brokers = "me", Raw, []string{"127.0.0.1:1"}
+	must(t, os.WriteFile(filepath.Join(filepath.Dir(o.Path), "forebay.env"), []byte("KAFKA_PASSWORD=hunter2\n"), 0o600))
+	_, err := Write(t.Context(), o)
+	must(t, err)
+	f, err := config.Load(o.Path, builtInKinds())
+	must(t, err)
+	if got := f.Receiver.Kafka.SASL.Password; got != "hunter2" {
+		t.Errorf("the password is %q", string(got))
+	}
+}
