@@ -45,13 +45,41 @@ const (
 
 func defaultCluster() Cluster { return Cluster{ElectionTimeout: defaultElectionTimeout} }
 
-// ExtraElectionTime is how much longer an election may take than with the default of
-// cluster.electionTimeout. Every wait that must outlast an election adds it.
-func (c *Config) ExtraElectionTime() time.Duration {
+// extraSilence is the amount by which cluster.electionTimeout exceeds its default.
+func (c *Config) extraSilence() time.Duration {
 	if c.Cluster == nil {
 		return 0
 	}
-	return timeoutsPerElection * time.Duration(max(c.Cluster.ElectionTimeout-defaultElectionTimeout, 0))
+	return time.Duration(max(c.Cluster.ElectionTimeout-defaultElectionTimeout, 0))
+}
+
+// ExtraElectionTime is how much longer an election may take than with the default of
+// cluster.electionTimeout. Every wait that must outlast an election adds it.
+func (c *Config) ExtraElectionTime() time.Duration { return timeoutsPerElection * c.extraSilence() }
+
+// PeerTimeouts are the limits on another node's response.
+type PeerTimeouts struct {
+	// Dial bounds a connection attempt, and Handshake the TLS and protocol handshakes after it.
+	Dial, Handshake time.Duration
+	// Heartbeat bounds a Raft heartbeat, a vote request or a TimeoutNow.
+	Heartbeat time.Duration
+	// Ask bounds a query to another node, such as the one for its report.
+	Ask time.Duration
+	// Report is the age at which a node's report is outdated. It outlasts one query.
+	Report time.Duration
+}
+
+// PeerTimeouts returns limits that each grow by as much as cluster.electionTimeout exceeds its
+// default, so that a node that may keep its leadership through a pause also stays reachable.
+func (c *Config) PeerTimeouts() PeerTimeouts {
+	extra := c.extraSilence()
+	return PeerTimeouts{
+		Dial:      2*time.Second + extra,
+		Handshake: 5*time.Second + extra,
+		Heartbeat: 2*time.Second + extra,
+		Ask:       2*time.Second + extra,
+		Report:    3*time.Second + extra,
+	}
 }
 
 // ClusterTLS names three PEM files: a certificate for this node's id, its key, and the authority

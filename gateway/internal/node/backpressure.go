@@ -173,7 +173,7 @@ func (f *follower) ask(ctx context.Context, s backpressure.Settings, r backpress
 	if f.local.Number == 0 {
 		return f.local.pressure.decide(s, r)
 	}
-	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, f.local.node.lanes.AskTimeout())
 	defer cancel()
 	d, err := decideRate.Call(ctx, f.local.node.router(), 0, r)
 	switch {

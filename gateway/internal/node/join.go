@@ -52,10 +52,12 @@ func (n *Node) openHub(ctx context.Context, dir *datadir.Dir) (*peer.Hub, error)
 	if err != nil {
 		return nil, err
 	}
+	timeouts := n.config.PeerTimeouts()
 	hub, err := peer.Open(peer.Config{
 		ID: peer.Identity{Node: n.config.Node.ID, Incarnation: dir.Incarnation()}, Gateway: n.config.Node.Gateway, Lanes: self.Lanes,
 		Release: release.Version, Listener: listener, Address: n.peerAddress(), Peers: c.Peers, TLS: peerTLS(c.TLS), Describe: n.members.Describe, Gone: n.members.PeerGone,
 		Former: n.members.Former, Waits: n.lanes.SetFormationWait,
+		DialTimeout: timeouts.Dial, HandshakeTimeout: timeouts.Handshake, QuickTimeout: timeouts.Heartbeat,
 		MaxGreetings: resources.Handshakes(resources.OpenFiles()), Logger: n.partLogger, Registerer: n.metrics,
 	})
 	if err != nil {

@@ -21,8 +21,6 @@ import (
 )
 
 const (
-	// AskTimeout bounds a question to another node.
-	AskTimeout = 2 * time.Second
 	// ElectionWait bounds the wait for a lane without a leader. An election takes less while a
 	// majority is up. A longer election timeout adds to it: see [Router].
 	ElectionWait = 3 * time.Second

@@ -7,10 +7,6 @@ import (
 	"forebay/replicate"
 )
 
-// awayTime is how long a silent node is still counted on to take blocks. It is longer than the
-// timeout of one question.
-const awayTime = 3 * time.Second
-
 // disks remembers the last report on each other node's disk. A report never expires, because a
 // node that ended with a full disk comes back with a full disk.
 type disks struct {
@@ -30,9 +26,9 @@ func (d *disks) update(node string, r Report) {
 	d.set(node, diskReport{disk, time.Now()})
 }
 
-// of returns the state of a node's disk. For a node that never reported, awayTime counts from the
-// first call.
-func (d *disks) of(node string) replicate.Disk {
+// of returns the state of a node's disk. awayTime is how long a silent node is still counted on to
+// store blocks. For a node that never reported, it counts from the first call.
+func (d *disks) of(node string, awayTime time.Duration) replicate.Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	r, known := d.last[node]
@@ -59,7 +55,7 @@ func (m *Manager) OtherDisks(l *replicate.Lane) map[string]replicate.Disk {
 	}
 	for _, member := range l.Members() {
 		if member.Voter && member.Node != m.config.Node.ID {
-			others[member.Node] = m.disks.of(member.Node)
+			others[member.Node] = m.disks.of(member.Node, m.config.PeerTimeouts().Report)
 		}
 	}
 	return others

@@ -11,10 +11,11 @@ import (
 // The last report holds, even after the node has stopped answering.
 func TestWhatIsKnownOfOtherDisks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		const awayTime = 3 * time.Second
 		var d disks
 		want := func(when string, want replicate.Disk) {
 			t.Helper()
-			if got := d.of("n2"); got != want {
+			if got := d.of("n2", awayTime); got != want {
 				t.Errorf("%s: %+v, want %+v", when, got, want)
 			}
 		}

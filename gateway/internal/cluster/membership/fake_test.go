@@ -28,7 +28,11 @@ func newFakeNode(lanes int) *fakeNode {
 	return n
 }
 
-func (n *fakeNode) Hub() *peer.Hub { return n.hub }
+func (n *fakeNode) Hub() *peer.Hub       { return n.hub }
+func (n *fakeNode) Stopping() bool       { return false }
+func (n *fakeNode) Disk() replicate.Disk { return replicate.Disk{} }
+
+func (n *fakeNode) Lane(number uint32) (Lane, error) { return n.lanes[number], nil }
 
 func (n *fakeNode) Lanes() (lanes []Lane) {
 	for _, l := range n.lanes {
@@ -44,4 +48,5 @@ type fakeLane struct {
 }
 
 func (l *fakeLane) View() (*replicate.Lane, *replicate.Term) { return l.open, nil }
+func (l *fakeLane) WhyClosed() string                        { return "" }
 func (l *fakeLane) HandOvers() chan<- *HandOver              { return l.handOvers }

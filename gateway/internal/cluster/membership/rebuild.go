@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"forebay/gateway/internal/cluster/forward"
 	"forebay/internal/base/retry"
 	"forebay/replicate"
 )
@@ -36,7 +35,7 @@ func (m *Manager) Rejoin() { m.leaving.Store(false) }
 
 // outOfAllLanes tells whether every lane's leader confirms that this node is no member.
 func (m *Manager) outOfAllLanes(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, m.config.PeerTimeouts().Ask)
 	defer cancel()
 	self := func(member replicate.Member) bool { return member.Node == m.config.Node.ID }
 	for k := range m.node.Lanes() {

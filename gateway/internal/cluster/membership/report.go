@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"forebay/gateway/internal/cluster/forward"
 	"forebay/internal/api"
 	"forebay/replicate"
 	"forebay/replicate/peer"
@@ -185,7 +184,7 @@ func (m *Manager) reportOf(ctx context.Context, node string) (r Report, ok bool)
 func (m *Manager) reports(ctx context.Context) Reports {
 	own := m.report()
 	all := Reports{m.config.Node.ID: own}
-	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, m.config.PeerTimeouts().Ask)
 	defer cancel()
 	var mu sync.Mutex
 	var asking sync.WaitGroup

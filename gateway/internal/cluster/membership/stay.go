@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"forebay/gateway/internal/cluster/forward"
 	"forebay/internal/base/retry"
 	"forebay/replicate"
 )
@@ -28,7 +27,7 @@ func (m *Manager) StayForLeader(ctx context.Context, lane uint32, l *replicate.L
 		if leader == "" || leader == m.config.Node.ID {
 			return false
 		}
-		ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+		ctx, cancel := context.WithTimeout(ctx, m.config.PeerTimeouts().Ask)
 		defer cancel()
 		r, answers := m.reportOf(ctx, leader)
 		return answers && r.finishes(lane)

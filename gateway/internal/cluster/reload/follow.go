@@ -69,7 +69,7 @@ func (m *Manager) mirror(ctx context.Context, a agreement) {
 	m.mu.Lock()
 	revisions := slices.Clone(m.mirrors)
 	m.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, m.peerTimeouts().Ask)
 	defer cancel()
 	for k, revision := range revisions {
 		if k > 0 && revision < a.Revision {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"forebay/gateway/internal/config"
 	"forebay/internal/api"
 )
 
@@ -155,12 +156,13 @@ func (m *Manager) take(s Staged, revision uint64) {
 	m.Logger.Info("configuration reloaded", "revision", revision, "fingerprint", m.Node.InForce().Fingerprint, "keys", keys)
 }
 
-// staleReportTime is how long after a reload the reports of the nodes may still be older than it.
-const staleReportTime = 3 * time.Second
+func (m *Manager) peerTimeouts() config.PeerTimeouts { return m.Node.InForce().File.PeerTimeouts() }
 
-// Changing tells whether a reload is under way or has just ended.
+// Changing tells whether a reload is under way, or ended so recently that the reports of the nodes
+// may still be older than it.
 func (m *Manager) Changing() bool {
+	reportAge := m.peerTimeouts().Report
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return time.Since(m.touched) < staleReportTime
+	return time.Since(m.touched) < reportAge
 }

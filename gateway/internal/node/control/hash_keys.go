@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/replicate/peer"
@@ -31,7 +30,7 @@ func (ops *Mappings) writeHashKeyCheck(_ context.Context, call peer.Call, out io
 // CompareHashKeys fails unless more than half of the members use the hashKey of the settings, no member
 // that responds uses another, and no other member may be leading a lane. The node must have its hub.
 func (ops *Mappings) CompareHashKeys(ctx context.Context, name string, settings *config.Sink) error {
-	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, ops.Lanes.AskTimeout())
 	defer cancel()
 	var members, leaders []string
 	for lane := range ops.Lanes.OpenLanes() {

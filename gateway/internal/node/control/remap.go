@@ -11,7 +11,6 @@ import (
 	"slices"
 	"sync"
 
-	"forebay/gateway/internal/cluster/forward"
 	"forebay/gateway/internal/config"
 	"forebay/gateway/internal/delivery/destinations"
 	"forebay/gateway/internal/delivery/sinkbuild"
@@ -62,7 +61,7 @@ func (ops *Mappings) rereadEverywhere(ctx context.Context, name string) {
 			continue
 		}
 		asking.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+			ctx, cancel := context.WithTimeout(ctx, ops.Lanes.AskTimeout())
 			defer cancel()
 			if _, err := hub.Call(ctx, p.Node, rereadKind, []byte(name)); err != nil {
 				ops.Logger.Warn("a peer failed to reread the sink's mapping; if you changed the mapping, resume the sink again or restart that node",

@@ -24,6 +24,9 @@ func (s *Set) ElectionWait() time.Duration {
 	return forward.ElectionWait + s.config.File.ExtraElectionTime()
 }
 
+// AskTimeout bounds a query to another node.
+func (s *Set) AskTimeout() time.Duration { return s.config.File.PeerTimeouts().Ask }
+
 // ClusterVersion is the newest version that all nodes know, or 0 while lane 0 is closed. The lanes
 // must have been published.
 func (s *Set) ClusterVersion() state.Version {

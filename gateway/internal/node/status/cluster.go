@@ -41,7 +41,7 @@ func (n *ClusterReporter) Serve() {
 // Overview is the status, with each lane as its leader reports it.
 func (n *ClusterReporter) Overview(ctx context.Context) api.Status {
 	s := n.Own.Status()
-	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, n.Own.Lanes.AskTimeout())
 	defer cancel()
 	var asking sync.WaitGroup
 	for i := range s.Lanes {
@@ -111,7 +111,7 @@ func (n *ClusterReporter) AskOthers(ctx context.Context) (others admin.OtherNode
 	if hub == nil {
 		return others
 	}
-	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, n.Own.Lanes.AskTimeout())
 	defer cancel()
 	peers := hub.Peers()
 	answers := make([]fingerprintAnswer, len(peers))

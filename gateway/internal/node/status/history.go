@@ -33,7 +33,7 @@ func (v *Lists) askHistory(ctx context.Context) ([]api.ConfigEvent, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, v.Lanes.AskTimeout())
 	defer cancel()
 	if events, err := configHistory.Call(ctx, v.router(), 0, struct{}{}); err == nil {
 		return events, nil

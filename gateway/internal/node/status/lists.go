@@ -102,7 +102,7 @@ func (v *Lists) ParkedRecord(ctx context.Context, lane uint32, id uint64) (recor
 	if err != nil {
 		return record.Record{}, err
 	}
-	asking, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	asking, cancel := context.WithTimeout(ctx, v.Lanes.AskTimeout())
 	defer cancel()
 	if found, err := parkedRecord.Call(asking, v.router(), lane, id); err == nil || errors.Is(err, api.ErrNotFound) || errors.Is(err, record.ErrReleased) {
 		return found, err

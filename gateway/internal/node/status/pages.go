@@ -40,7 +40,7 @@ func (l longList[T]) open(ctx context.Context, v *Lists, part api.Part) (api.Lis
 	if _, err := v.Lanes.At(0); err != nil {
 		return api.List[T]{}, err
 	}
-	first, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	first, cancel := context.WithTimeout(ctx, v.Lanes.AskTimeout())
 	defer cancel()
 	localLanes := v.Lanes.All()
 	lanes, unasked := make([]laneList[T], len(localLanes)), make([]error, len(localLanes))
@@ -66,7 +66,7 @@ func (l longList[T]) open(ctx context.Context, v *Lists, part api.Part) (api.Lis
 // begin gets a lane's first page. An error says why the page does not come from the leader.
 func (l longList[T]) begin(ctx context.Context, local laneReader, after uint64) (lane laneList[T], err error) {
 	lane.more = func(ctx context.Context, after uint64) ([]api.Placed[T], error) {
-		ctx, cancel := context.WithTimeout(ctx, forward.ElectionWait+forward.AskTimeout)
+		ctx, cancel := context.WithTimeout(ctx, forward.ElectionWait+local.lists.Lanes.AskTimeout())
 		defer cancel()
 		return l.led.Retry(ctx, local.lists.router(), local.Number, after)
 	}

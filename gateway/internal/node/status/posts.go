@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	"forebay/gateway/internal/cluster/forward"
 	"forebay/internal/api"
 	"forebay/replicate/peer"
 )
@@ -39,7 +38,7 @@ func (n *ClusterReporter) RefusedElsewhere(ctx context.Context) []api.RefusedPos
 	if hub == nil || len(n.Own.InForce.File().HTTPSources()) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, n.Own.Lanes.AskTimeout())
 	defer cancel()
 	peers := hub.Peers()
 	answers := make([][]api.RefusedPosts, len(peers))

@@ -147,7 +147,7 @@ func (p pagePorts) Batch(ctx context.Context, lane uint32, seq uint64) (api.Batc
 	if err != nil {
 		return api.Batch{}, err
 	}
-	asking, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	asking, cancel := context.WithTimeout(ctx, p.lanes.AskTimeout())
 	defer cancel()
 	if b, err := oneBatch.Call(asking, p.lists.router(), lane, seq); err == nil || errors.Is(err, api.ErrNotFound) {
 		return b, err

@@ -139,7 +139,7 @@ func (p pagePorts) recordedDestination(name string) string {
 // columns lists the mapping's own columns, and then those that a schema or the destination adds.
 // A registry or a leader that does not answer in time adds none.
 func (p pagePorts) columns(ctx context.Context, name string, c *config.Sink, shown config.ShownSink) []api.Column {
-	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, p.lanes.AskTimeout())
 	defer cancel()
 	all, seen := []api.Column{}, map[string]bool{}
 	add := func(column api.Column) {

@@ -14,7 +14,7 @@ var laneTables = forward.New("tableCounts", laneReader.tables)
 
 // Tables asks all leaders at once. A leader of 0.6 cannot be asked.
 func (p pagePorts) Tables(ctx context.Context) []*page.LaneTables {
-	ctx, cancel := context.WithTimeout(ctx, forward.AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, p.lanes.AskTimeout())
 	defer cancel()
 	all := p.lanes.All()
 	counted := make([]*page.LaneTables, len(all))
