@@ -15,7 +15,7 @@ import (
 const LinkKind = "posts"
 
 const (
-	// dialTimeout bounds the opening of a link.
+	// dialTimeout bounds the opening of a link, together with Router.ExtraElectionTime.
 	dialTimeout = 3 * time.Second
 	// deposedPoll is how often a post that waits for another node checks who leads.
 	deposedPoll = 250 * time.Millisecond
@@ -50,7 +50,7 @@ func (r *Router) linkTo(node string) *link {
 	}
 	r.links[node] = l
 	r.readers.Go(func() {
-		dialing, cancel := context.WithTimeout(r.lifetime, dialTimeout)
+		dialing, cancel := context.WithTimeout(r.lifetime, dialTimeout+r.ExtraElectionTime)
 		conn, err := r.cluster.Dial(dialing, node)
 		cancel()
 		if err == nil {
