@@ -122,7 +122,8 @@ spec:
     type: RollingUpdate
     # Without this, Kubernetes may recreate a stopped pod from the old template, and then stop it again.
     rollingUpdate: {partition: 0}
-  minReadySeconds: 10
+  # For up to 30 s, DNS may still give another node the old address of a pod that is already ready.
+  minReadySeconds: 35
   selector:
     matchLabels:
       app.kubernetes.io/name: forebay

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"forebay/internal/base/systemd/systemdtest"
 	"forebay/internal/test/await"
@@ -24,17 +25,22 @@ func needKubernetes(t *testing.T) {
 	testserver.KubernetesTools(t)
 }
 
-// fromManual returns the only code block of a language that has a text.
+// fromManual returns the only code block of the Kubernetes guide that is in a language and has a text.
 func fromManual(t *testing.T, language, text string) string {
 	t.Helper()
+	return fromPage(t, kubeManual, language, text)
+}
+
+func fromPage(t *testing.T, page, language, text string) string {
+	t.Helper()
 	var found []string
-	for _, block := range regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(read(t, kubeManual), -1) {
+	for _, block := range regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(read(t, page), -1) {
 		if strings.Contains(block[1], text) {
 			found = append(found, block[1])
 		}
 	}
 	if len(found) != 1 {
-		t.Fatalf("%d blocks of %s have %q", len(found), kubeManual, text)
+		t.Fatalf("%d blocks of %s have %q", len(found), page, text)
 	}
 	return found[0]
 }
@@ -45,12 +51,19 @@ type namespace struct {
 	t         *testing.T
 	name, dir string
 	env       []string
+	// packaged is the program from the packages. It is set only if a kubelet runs the pods.
+	packaged string
 }
 
 func newNamespace(t *testing.T, plane *testserver.ControlPlane) namespace {
 	t.Helper()
+	return newNamespaceWith(t, plane, "")
+}
+
+func newNamespaceWith(t *testing.T, plane *testserver.ControlPlane, packaged string) namespace {
+	t.Helper()
 	name := strings.ToLower(filepath.Base(t.Name()))
-	n := namespace{t: t, name: name, dir: t.TempDir(), env: plane.Environment(name)}
+	n := namespace{t: t, name: name, dir: t.TempDir(), env: plane.Environment(name), packaged: packaged}
 	for _, folder := range []string{"kubernetes", "helm"} {
 		must(t, os.CopyFS(filepath.Join(n.dir, "ops", folder), os.DirFS(folder)))
 	}
@@ -60,16 +73,22 @@ func newNamespace(t *testing.T, plane *testserver.ControlPlane) namespace {
 	return n
 }
 
-// shell prepares a script. A warning of kubectl is an error. `kubectl exec` needs a kubelet, so it
-// is only printed.
+func (n namespace) hasKubelet() bool { return n.packaged != "" }
+
+// shell prepares a script. A warning of kubectl is an error. Without a kubelet, `kubectl exec` is only
+// printed.
 func (n namespace) shell(script string) *exec.Cmd {
 	const prelude = `set -eo pipefail
-kubectl() { if [ "$1" = exec ]; then echo "$*"; else command kubectl --warnings-as-errors "$@"; fi; }
+kubectl() { if [ "$1" = exec ] && [ "$HAS_KUBELET" = false ]; then echo "$*"; else timeout 10m kubectl --warnings-as-errors "$@"; fi; }
 forebay() { "$FOREBAY" "$@"; }
 `
+	forebay := n.packaged
+	if !n.hasKubelet() {
+		forebay = program(n.t)
+	}
 	cmd := command(n.t, "bash", "-c", prelude+script)
 	cmd.Dir = n.dir
-	cmd.Env = append(slices.Clone(n.env), "FOREBAY="+program(n.t))
+	cmd.Env = append(slices.Clone(n.env), "FOREBAY="+forebay, fmt.Sprint("HAS_KUBELET=", n.hasKubelet()))
 	return cmd
 }
 
@@ -78,10 +97,15 @@ func (n namespace) run(script string) string {
 	return strings.TrimSpace(succeed(n.t, n.shell(script)))
 }
 
-// typed runs the block of the manual that has a text.
+// typed runs the block of the manual that has a text. Without a kubelet, it stops where the block waits
+// for the pods.
 func (n namespace) typed(text string) string {
 	n.t.Helper()
-	return n.run(fromManual(n.t, "sh", text))
+	script := fromManual(n.t, "sh", text)
+	if !n.hasKubelet() {
+		script, _, _ = strings.Cut(script, "kubectl rollout status")
+	}
+	return n.run(script)
 }
 
 // refuses wants a script to fail, and to say why.
@@ -174,8 +198,13 @@ func (n namespace) uids(what string) string {
 // minReadySeconds.
 func (n namespace) setReady(ready bool, pods ...string) {
 	n.t.Helper()
+	n.setReadySince(ready, time.Now().Add(-time.Hour), pods...)
+}
+
+func (n namespace) setReadySince(ready bool, since time.Time, pods ...string) {
+	n.t.Helper()
 	status := map[bool]string{true: "True", false: "False"}[ready]
-	patch := `{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"` + status + `","lastTransitionTime":"2020-01-01T00:00:00Z"}]}}`
+	patch := `{"status":{"phase":"Running","conditions":[{"type":"Ready","status":"` + status + `","lastTransitionTime":"` + since.UTC().Format(time.RFC3339) + `"}]}}`
 	await.Success(n.t, "the pods to exist", func() error {
 		return n.shell("kubectl patch pod --subresource=status -p '" + patch + "' " + strings.Join(pods, " ")).Run()
 	})

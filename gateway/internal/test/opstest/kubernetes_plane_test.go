@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/pelletier/go-toml/v2"
@@ -47,6 +48,10 @@ func TestKubernetesRecipes(t *testing.T) {
 			install(n)
 			evictionsKeepTheMajority(n)
 		})
+		in("TheRolloutDelayOfThe"+way, func(n namespace) {
+			install(n)
+			aRolloutOutlastsDNS(n)
+		})
 	}
 	in("DeletingTheManifestsKeepsTheClaims", deletingTheManifestsKeepsTheClaims)
 	in("ARestartChecksFirst", aRestartChecksFirst)
@@ -84,6 +89,21 @@ func evictionsKeepTheMajority(n namespace) {
 	n.setReady(false, "forebay-1", "forebay-2")
 	n.awaitReady("forebay", 0)
 	n.run(n.eviction("forebay-1"))
+}
+
+// aRolloutOutlastsDNS watches the controller, which must not stop a pod while another node may still have
+// the old address of the pod before it.
+func aRolloutOutlastsDNS(n namespace) {
+	n.run("kubectl rollout restart statefulset forebay")
+	n.awaitObserved("forebay")
+	updated := "pods -l controller-revision-hash=" + n.get("statefulset forebay").at("status.updateRevision").String()
+	n.awaitNames(updated, "forebay-2")
+	ready := time.Now()
+	n.setReadySince(true, ready, "forebay-2")
+	n.awaitNames(updated, "forebay-1 forebay-2")
+	if waited := time.Since(ready); waited < dnsSeconds*time.Second {
+		n.t.Errorf("the next pod was stopped after only %s", waited)
+	}
 }
 
 func deletingTheManifestsKeepsTheClaims(n namespace) {

@@ -32,6 +32,9 @@ const (
 	postsSecret = "forebay-posts"
 )
 
+// dnsSeconds is how long most clusters cache a pod's address, which therefore outlives the pod.
+const dnsSeconds = 30
+
 const postsToken = "a-token-for-posts"
 
 // object is a piece of a manifest.
@@ -104,11 +107,15 @@ func parseDeployment(t *testing.T, documents string) deployment {
 
 // withPosts uncomments the HTTP receiver.
 func (d deployment) withPosts() deployment {
-	table := regexp.MustCompile(`(?m)^# \[receivers\.web\.http\]\n(# .*\n)+`)
-	d.config = table.ReplaceAllStringFunc(d.config, func(lines string) string {
-		return regexp.MustCompile(`(?m)^# `).ReplaceAllString(lines, "")
-	})
+	d.config = uncommentPosts(d.config)
 	return d
+}
+
+func uncommentPosts(text string) string {
+	table := regexp.MustCompile(`(?m)^ *# \[receivers\.web\.http\]\n( *# .*\n)+`)
+	return table.ReplaceAllStringFunc(text, func(lines string) string {
+		return regexp.MustCompile(`(?m)^( *)# `).ReplaceAllString(lines, "$1")
+	})
 }
 
 // running returns the deployment with the pod of a Job in place of the node's.

@@ -86,10 +86,14 @@ func theChartsAdditionsReachThePods(n namespace) {
 	same(t, map[string][2]any{"the rules against sharing a machine": {rules, nil}})
 }
 
+// unpackLastChart puts the chart of the last release into helm/forebay.
+func (n namespace) unpackLastChart() {
+	run(n.t, "sh", "-ec", `git archive "$1" helm/forebay | tar -xC "$2"`, "sh", releaselist.Last().Commit, n.dir)
+}
+
 // theLastChartsValuesAreReused upgrades in the way that ignores the new chart's values.yaml.
 func theLastChartsValuesAreReused(n namespace) {
-	releases := releaselist.All()
-	run(n.t, "sh", "-ec", `git archive "$1" helm/forebay | tar -xC "$2"`, "sh", releases[len(releases)-1].Commit, n.dir)
+	n.unpackLastChart()
 	n.writeChartInput()
 	n.run("helm install forebay helm/forebay -f values.yaml --set-file config=forebay.toml")
 	n.allReady("forebay")

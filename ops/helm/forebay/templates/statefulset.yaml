@@ -17,7 +17,8 @@ spec:
   replicas: {{ .Values.replicas }}
   # The cluster forms only when all nodes are running, so the pods must start in parallel.
   podManagementPolicy: Parallel
-  minReadySeconds: 10
+  # For up to 30 s, DNS may still give another node the old address of a pod that is already ready.
+  minReadySeconds: 35
   selector:
     matchLabels:
       {{- include "forebay.labels" . | nindent 6 }}
