@@ -6,6 +6,7 @@ package realkafka
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -36,6 +37,9 @@ const (
 type Options struct {
 	// Nodes is 1 or 3. 0 means 1.
 	Nodes int
+	// Host is the address of the clients' listener, in the test's own network namespace. "" means
+	// 127.0.0.1.
+	Host string
 	// TLS encrypts the clients' listener; MutualTLS also asks for a certificate.
 	TLS, MutualTLS bool
 	// SASL is "", "PLAIN", "SCRAM-SHA-256" or "SCRAM-SHA-512".
@@ -101,10 +105,10 @@ func Start(tb testing.TB, options Options) *Cluster {
 }
 
 // Brokers returns the addresses of the clients' listener, which is secured as Options say.
-func (c *Cluster) Brokers() []string { return c.addresses(0) }
+func (c *Cluster) Brokers() []string { return c.addresses(cmp.Or(c.options.Host, "127.0.0.1"), 0) }
 
 // Internal returns the addresses of a plaintext listener that needs no credentials.
-func (c *Cluster) Internal() []string { return c.addresses(2) }
+func (c *Cluster) Internal() []string { return c.addresses("127.0.0.1", 2) }
 
 // Listener returns the address of the i-th of Options.Listeners.
 func (c *Cluster) Listener(i int) string {
@@ -172,10 +176,10 @@ func (c *Cluster) ToolOptions(class string) []string {
 	}
 }
 
-func (c *Cluster) addresses(listener int) []string {
+func (c *Cluster) addresses(host string, listener int) []string {
 	var addresses []string
 	for i := range c.nodes {
-		addresses = append(addresses, fmt.Sprintf("127.0.0.1:%d", c.ports[3*i+listener]))
+		addresses = append(addresses, fmt.Sprintf("%s:%d", host, c.ports[3*i+listener]))
 	}
 	return addresses
 }

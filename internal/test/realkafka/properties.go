@@ -14,13 +14,12 @@ func (c *Cluster) properties(i int) string {
 	if nodes == 3 {
 		replicas, minISR = 3, 2
 	}
-	clients, internal := c.ports[3*i], c.ports[3*i+2]
 	var addresses, protocols string
 	for n, listener := range c.options.Listeners {
 		name, _, _ := strings.Cut(listener, ":")
 		addresses, protocols = addresses+","+name+"://"+c.Listener(n), protocols+","+listener
 	}
-	addresses = fmt.Sprintf("CLIENT://127.0.0.1:%d,INTERNAL://127.0.0.1:%d", clients, internal) + addresses
+	addresses = fmt.Sprintf("CLIENT://%s,INTERNAL://%s", c.Brokers()[i], c.Internal()[i]) + addresses
 	lines := []string{
 		"advertised.listeners=" + addresses,
 		"listener.security.protocol.map=CLIENT:" + c.protocol() + ",CONTROLLER:PLAINTEXT,INTERNAL:PLAINTEXT" + protocols,

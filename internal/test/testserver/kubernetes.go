@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,8 +27,11 @@ var controllers = []string{
 	"statefulset", "job", "disruption", "serviceaccount", "garbagecollector", "persistentvolume-binder", "pvc-protection",
 }
 
-// ControlPlane is etcd, the API server and the controller manager of Kubernetes. It has no kubelet,
-// so no pod runs, and a test sets the status of pods itself.
+// ServiceRange contains the addresses of the Services.
+const ServiceRange = "10.96.0.0/24"
+
+// ControlPlane is etcd, the API server and the controller manager of Kubernetes. Unless a test adds a
+// kubelet, no pod runs, and the test sets the status of pods itself.
 type ControlPlane struct {
 	tb    testing.TB
 	tools string
@@ -47,8 +51,14 @@ func KubernetesTools(tb testing.TB) string {
 // Kubernetes starts a control plane. Its controller manager gets the further arguments.
 func Kubernetes(tb testing.TB, controllerArgs ...string) *ControlPlane {
 	tb.Helper()
+	return KubernetesAt(tb, "127.0.0.1", controllerArgs...)
+}
+
+// KubernetesAt is [Kubernetes] with the API server on an address of the test's own network namespace.
+func KubernetesAt(tb testing.TB, host string, controllerArgs ...string) *ControlPlane {
+	tb.Helper()
 	c := &ControlPlane{tb: tb, tools: KubernetesTools(tb), token: rand.Text()}
-	c.startAPI(c.startEtcd())
+	c.startAPI(host, c.startEtcd())
 	args := []string{"--flex-volume-plugin-dir=flex", "--controllers=" + strings.Join(controllers, ",")}
 	c.startClient("kube-controller-manager", append(args, controllerArgs...)...)
 	return c
@@ -96,9 +106,10 @@ func (c *ControlPlane) startEtcd() (url string) {
 	return url
 }
 
-func (c *ControlPlane) startAPI(etcd string) {
+func (c *ControlPlane) startAPI(host, etcd string) {
 	c.tb.Helper()
 	s := newServer(c.tb, Options{})
+	s.Addr = net.JoinHostPort(host, s.port())
 	c.api = s
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	check(c.tb, err)
@@ -106,8 +117,8 @@ func (c *ControlPlane) startAPI(etcd string) {
 	s.give("tokens.csv", []byte(c.token+",test,test,system:masters\n"))
 	s.command = []string{
 		filepath.Join(c.tools, "kube-apiserver"), "--etcd-servers=" + etcd, "--cert-dir=" + s.Dir,
-		"--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--secure-port=" + s.port(),
-		"--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.96.0.0/24",
+		"--bind-address=" + host, "--advertise-address=" + host, "--secure-port=" + s.port(),
+		"--endpoint-reconciler-type=none", "--service-cluster-ip-range=" + ServiceRange, "--kubelet-preferred-address-types=InternalIP",
 		"--token-auth-file=tokens.csv", "--authorization-mode=RBAC", "--service-account-issuer=https://" + s.Addr,
 		"--service-account-key-file=accounts.key", "--service-account-signing-key-file=accounts.key",
 		// This would keep pods off the machines of a test, because no kubelet reports them ready.
