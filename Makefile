@@ -6,6 +6,8 @@
 #                         checksums, in dist/.
 #   make try-packages     Install, upgrade, run and remove those packages on THIS machine.
 #                         Requires root, Debian, Java 25 and Maven.
+#   make try-vm           Run the package, the image, the chart and the manifests in a virtual machine.
+#                         Requires root, Debian, Java 25, Maven and micromamba.
 #
 # Tests
 #   make test             Run the tests that require only Go, and report which tests were skipped.
@@ -116,7 +118,7 @@ $(BUILDING) $(filter-out check race race-rest,$(TESTING)): export CGO_ENABLED :=
 # The compiler trades memory for time if it collects its garbage less often.
 LESS_GC = GOGC=$${GOGC:-400} GOMEMLIMIT=$${GOMEMLIMIT:-1500MiB}
 
-.PHONY: $(BUILDING) $(TESTING) lint-web packages try-packages fmt corpus tools clean
+.PHONY: $(BUILDING) $(TESTING) lint-web packages try-packages try-vm fmt corpus tools clean
 
 build:
 	@echo "building ./forebay; the first build takes several minutes"
@@ -149,6 +151,15 @@ packages: $(NFPM)
 try-packages: $(NFPM)
 	FOREBAY_E2E=1 FOREBAY_TRY_PACKAGES='$(ARCHES)' FOREBAY_NFPM='$(NFPM)' \
 	  $(GO) test -count 1 -timeout 60m -v -run '^TestPackages$$/($(ONLY))|^TestKubeconform' ./gateway/internal/test/opstest
+
+# The first test downloads and builds what the second needs, because the second has no network.
+# A part: make try-vm ONLY=Kubernetes/Chart
+TRY_VM = FOREBAY_E2E=1 FOREBAY_KUBERNETES=1 FOREBAY_TRY_VM=1 FOREBAY_NFPM='$(NFPM)' $(GO) test -count 1 -v ./gateway/internal/test/opstest
+try-vm: $(NFPM)
+	.ci/install-vm
+	$(MAKE) packages ARCHES=amd64
+	$(TRY_VM) -timeout 30m -run '^TestPrepareVM$$'
+	$(TRY_VM) -timeout 120m -run '^TestVM$$/$(ONLY)' -exec 'unshare --net'
 
 # Many tests wait for timers. So more packages run at once than a small machine has cores, and the
 # slowest start first. A higher GOGC saves the linker and the tests some work.
