@@ -191,7 +191,7 @@ test: test-program
 	$(RUN_WITH_PROGRAM) -skip '^$(LONG_TESTS)$$' $(SLOWEST) $(TESTED)
 	@echo "skipped: the seeded scenarios and other CPU-heavy tests (make test-long)"
 	@echo "skipped: end-to-end tests against a real Kafka (make e2e, requires Java 25 and Maven), sink tests against real servers (make sinks) and benchmarks (make bench)"
-	@echo "skipped: tests of the web UI in Chromium, the alerts in Prometheus and HTTP ingestion while nodes are killed (make e2e), the packages (make try-packages) and the Helm chart (make kubernetes)"
+	@echo "skipped: tests of the web UI in Chromium, the alerts in Prometheus and HTTP ingestion while nodes are killed (make e2e), the packages (make try-packages), systemd, Docker and running pods (make try-vm) and the Helm chart (make kubernetes)"
 	@[ "$$(id -u)" = 0 ] || echo "skipped: the test of file ownership after a repair run as root (requires root)"
 	@[ "$$(uname)" = Linux ] || echo "skipped: the test of an Iceberg table written by release 0.5 (requires Linux)"
 	@command -v systemd-analyze >/dev/null || echo "skipped: the checks of ops/forebay.service (require systemd-analyze)"
