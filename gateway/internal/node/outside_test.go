@@ -228,7 +228,12 @@ func TestAnOldDataDirectoryComesBack(t *testing.T) {
 		})
 	}
 
-	// The old directory starts on another machine, while its successor runs.
+	// The old directory starts on another machine. It cannot ask its successor, which has the same ID and
+	// leads a lane.
+	await.That(t, "the successor to lead its lane", func() bool {
+		_, term := c.nodes[2].localLanes()[2].View()
+		return term != nil
+	})
 	n3, idle := c.comeBack(old)
 	n3.awaitSays("this node is idle because its data directory was superseded", old.path("data"))
 	n1.awaitRefused(n3, "n3 is idle because its data directory was superseded")

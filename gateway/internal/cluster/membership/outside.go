@@ -212,6 +212,12 @@ func (m *Manager) classifySelf(all Reports, before finding) finding {
 	if led {
 		return before
 	}
+	// A superseded directory misses the report of every lane that its successor leads, because they share an id.
+	for _, r := range all {
+		if r.CallerSuperseded {
+			return finding{reason: say(own, superseded)}
+		}
+	}
 	// A node that catches up passes through old rosters. So only a record of this very directory
 	// counts.
 	if s := own.statusOf(self); s == removed || s == replaced {

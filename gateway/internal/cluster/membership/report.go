@@ -46,6 +46,8 @@ type Report struct {
 	Missed string `json:"missed,omitempty"`
 	// Adopted is the first term of the node's log, if an adoption has made it.
 	Adopted uint64 `json:"adopted,omitempty"`
+	// CallerSuperseded says that the caller's data directory has a successor, as far as the node knows.
+	CallerSuperseded bool `json:"callerSuperseded,omitempty"`
 	// Applied is the roster that the node has applied. Release 0.2 does not report it.
 	Applied *rosterAt `json:"applied,omitempty"`
 	// Directories, Roster and Version describe the cluster. Only the leader of lane 0 sets them.
@@ -161,8 +163,11 @@ func leaderOf(lane uint32, all Reports) string {
 func (m *Manager) serveReports() {
 	hub := m.node.Hub()
 	hub.Handle(stepDownCall, func(ctx context.Context, _ peer.Call, _ io.Writer) error { return m.stepDown(ctx) })
-	hub.Handle(reportCall, func(_ context.Context, _ peer.Call, out io.Writer) error {
-		text, err := json.Marshal(m.report())
+	hub.Handle(reportCall, func(_ context.Context, call peer.Call, out io.Writer) error {
+		r := m.report()
+		caller, _ := m.classify(call.From)
+		r.CallerSuperseded = caller == superseded
+		text, err := json.Marshal(r)
 		if err == nil {
 			_, err = out.Write(text)
 		}
