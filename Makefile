@@ -110,7 +110,7 @@ NFPM     := $(TOOLS)/nfpm
 # These targets have the same flags, so they share Go's build cache. They leave out the data for
 # debuggers, which does not change the machine code. Only the race detector needs cgo.
 BUILDING = build demo install uninstall
-TESTING = test test-long test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk kubernetes debezium connect last-manual last-tables soak-sinks soak faults soak-cluster \
+TESTING = test test-long test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk kubernetes debezium connect last-manual last-tables soak-sinks soak faults soak-cluster try-vm \
   torture torture-quick seeds seeds-recovery fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-tables bench-iceberg bench-merge bench-slow-store bench-runs
 $(BUILDING) $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 $(BUILDING) $(filter-out check race race-rest,$(TESTING)): export CGO_ENABLED := 0
@@ -118,7 +118,7 @@ $(BUILDING) $(filter-out check race race-rest,$(TESTING)): export CGO_ENABLED :=
 # The compiler trades memory for time if it collects its garbage less often.
 LESS_GC = GOGC=$${GOGC:-400} GOMEMLIMIT=$${GOMEMLIMIT:-1500MiB}
 
-.PHONY: $(BUILDING) $(TESTING) lint-web packages try-packages try-vm fmt corpus tools clean
+.PHONY: $(BUILDING) $(TESTING) lint-web packages try-packages fmt corpus tools clean
 
 build:
 	@echo "building ./forebay; the first build takes several minutes"

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -70,8 +71,9 @@ func (m *machine) boot() {
 	eventually(m.t, "a login", func() (err error) {
 		if m.qemu.Exited() {
 			crashes++
-			m.t.Logf("QEMU has exited: %v", m.qemu.Wait())
-			if crashes == attempts {
+			m.t.Logf("QEMU has exited: %s", m.qemu.State())
+			isSegfault := m.qemu.State().Sys().(syscall.WaitStatus).Signal() == syscall.SIGSEGV
+			if !isSegfault || crashes == attempts {
 				m.t.FailNow()
 			}
 			m.startQEMU()
