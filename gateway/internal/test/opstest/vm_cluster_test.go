@@ -2,6 +2,7 @@ package opstest_test
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -11,12 +12,16 @@ import (
 	"forebay/internal/test/testserver"
 )
 
-const (
-	registry = hostAddress + ":5000"
-	// clusterSlowdown slows the machine's clock. In real time, three nodes and a kubelet need more than two
-	// emulated cores, so their probes and handshakes time out.
-	clusterSlowdown = 3
-)
+const registry = hostAddress + ":5000"
+
+// clusterSlowdown is the factor by which the machine's clock is slowed. In real time, three nodes and a
+// kubelet can need more than two emulated cores, and then their probes and handshakes time out.
+func clusterSlowdown() int {
+	if os.Getenv("FOREBAY_REAL_TIME") != "" {
+		return realTime
+	}
+	return 3
+}
 
 // emulationSettings make Go programs cheaper to emulate: they cause fewer switches between threads, and
 // use the cheapest key exchange.
@@ -30,7 +35,7 @@ type vmCluster struct {
 }
 
 func newVMCluster(t *testing.T) vmCluster {
-	c := vmCluster{machine: newMachine(t, clusterSlowdown)}
+	c := vmCluster{machine: newMachine(t, clusterSlowdown())}
 	// The controllers of nodes are left out, so a machine that is busy is never declared dead.
 	c.plane = testserver.KubernetesAt(t, hostAddress, "--controllers=endpoint,endpointslice,namespace,root-ca-certificate-publisher-controller")
 	c.plane.StartScheduler()
@@ -93,7 +98,7 @@ func (c vmCluster) startDNS() {
 	}
 	cache %[3]d
 }
-`, hostAddress, c.admin.dir+"/kubeconfig", dnsSeconds*clusterSlowdown), testserver.Installed("vm", "tools", "bin", "coredns"), "-conf")
+`, hostAddress, c.admin.dir+"/kubeconfig", dnsSeconds*clusterSlowdown()), testserver.Installed("vm", "tools", "bin", "coredns"), "-conf")
 }
 
 // machineFiles configure the machine. HOST, PODS, SERVICES and REGISTRY stand for the addresses.

@@ -140,8 +140,8 @@ func (g *podGateway) wantImage(version string) {
 }
 
 // rollOut runs a command that replaces the pods. It checks that a pod is stopped only when DNS answers with the
-// new address of the pod that was replaced before it. minReadySeconds has no effect here, because the
-// kubelet's timestamps lag behind the control plane's clock.
+// new address of the pod that was replaced before it. With a slow clock, minReadySeconds has no effect,
+// because the kubelet's timestamps lag behind the control plane's.
 func (g *podGateway) rollOut(command string) (printed string) {
 	const state = "kubectl get pod --ignore-not-found -o jsonpath='{.metadata.uid}{.metadata.deletionTimestamp}' "
 	order := []string{"forebay-2", "forebay-1", "forebay-0"}
