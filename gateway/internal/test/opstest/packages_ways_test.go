@@ -16,7 +16,6 @@ import (
 	"forebay/internal/base/release"
 	"forebay/internal/base/systemd/systemdtest"
 	"forebay/internal/test/await"
-	"forebay/internal/test/releaselist"
 )
 
 const (
@@ -157,30 +156,11 @@ func (tr *trial) deb(t *testing.T) {
 	dataStays(t)
 }
 
-// lastRelease builds a .deb of the last release.
-func (tr *trial) lastRelease(t *testing.T) (deb string) {
-	t.Helper()
-	last := releaselist.Last()
-	dir := tr.place(t)
-	write(t, dir+"/p/DEBIAN/control", fmt.Sprintf(
-		"Package: forebay\nVersion: %s\nArchitecture: %s\nMaintainer: trial <trial@example.invalid>\nDescription: the last release\n", last.Version, runtime.GOARCH))
-	run(t, "sh", "-ec", `umask 022; mkdir "$1/s"; git -C .. archive "$2" | tar -xC "$1/s"
-		install "$1/s/ops/scripts/setup.sh" "$1/p/DEBIAN/postinst"
-		install "$1/s/ops/scripts/before-removal.sh" "$1/p/DEBIAN/prerm"
-		install "$1/s/ops/scripts/after-removal.sh" "$1/p/DEBIAN/postrm"
-		cd "$1"
-		install -D "$3" p/usr/bin/forebay
-		install -D -m 644 s/ops/forebay.service p/usr/lib/systemd/system/forebay.service
-		install -D -m 644 s/ops/forebay.toml p/usr/share/forebay/forebay.toml
-		dpkg-deb -Znone --build p old.deb`, "sh", dir, last.Commit, last.Program(t))
-	return dir + "/old.deb"
-}
-
 // upgrade installs the package over a running node of the last release. Some records are then in
 // that node's log and nowhere else.
 func (tr *trial) upgrade(t *testing.T) {
 	const unitPath = "/usr/lib/systemd/system/forebay.service"
-	run(t, "dpkg", "--install", tr.lastRelease(t))
+	run(t, "dpkg", "--install", lastPackages(t).deb())
 	if version := run(t, "/usr/bin/forebay", "version"); strings.Contains(version, release.Version) {
 		t.Fatalf("the last release is %s", version)
 	}

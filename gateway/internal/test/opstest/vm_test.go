@@ -4,17 +4,11 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
-	"runtime"
 	"testing"
 	"time"
 
-	"forebay/internal/base/release"
 	"forebay/internal/test/await"
 	"forebay/internal/test/realkafka"
-	"forebay/internal/test/releaselist"
-	"forebay/internal/test/subprocess"
-	"forebay/internal/test/testcache"
 	"forebay/internal/test/testserver"
 )
 
@@ -72,33 +66,6 @@ func createNetwork(t *testing.T) {
 		ip link set %[1]s up
 		ip route add %[4]s via %[3]s
 		ip route add %[5]s via %[3]s`, tapDevice, hostAddress, guestAddress, podRange, testserver.ServiceRange))
-}
-
-// packages is the output of `make packages` for one version.
-type packages struct{ version, dir string }
-
-func (p packages) deb() string { return filepath.Join(p.dir, "forebay_"+p.version+"_amd64.deb") }
-
-// archive returns the path of the "tar.gz" or the "image.tar".
-func (p packages) archive(kind string) string {
-	return filepath.Join(p.dir, "forebay_"+p.version+"_linux_amd64."+kind)
-}
-
-func newPackages(t *testing.T) packages {
-	dir, err := filepath.Abs("../dist")
-	must(t, err)
-	return packages{release.Version, dir}
-}
-
-// lastPackages builds the last release with its own Makefile, once for each version of Go.
-func lastPackages(t *testing.T) packages {
-	last := releaselist.Last()
-	dir, err := testcache.Dir("packages-"+last.Commit+"-"+runtime.Version(), func(dir string) error {
-		return subprocess.Run(command(t, "sh", "-ec", `git clone -q --no-checkout .. "$1"; cd "$1"; git checkout -q "$2"
-			make -s packages ARCHES=amd64 NFPM="$FOREBAY_NFPM"; mv dist/* "$3"`, "sh", t.TempDir(), last.Commit, dir))
-	})
-	must(t, err)
-	return packages{last.Version, dir}
 }
 
 // step runs one step of a part, and logs its duration. A failure ends the part.
