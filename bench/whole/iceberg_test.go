@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -55,7 +56,7 @@ func measureLake(t *testing.T, name string, e encoding) {
 	k.ask(http.MethodPost, "", `{"namespace":["db"]}`)
 	own := k.byForebay(k.program, byForebay)
 	rivalName, rival := k.rival()
-	ours, theirs, verdict := k.inTurns(k, [2]contender{own, rival}, k.warm, k.timed)
+	middle, verdict := k.inTurns(k, [2]contender{own, rival}, k.warm, k.timed)
 	if a, b := k.digest(byForebay), k.digest(byConnect); a != b {
 		t.Fatalf("the rows and their hash are %s by Forebay, and %s by %s", a, b, rivalName)
 	}
@@ -67,8 +68,9 @@ func measureLake(t *testing.T, name string, e encoding) {
 		fmt.Fprintf(&out, "| %s | %.0f | %.1f | %.1f | %.1f | %d | %d | %.1f |\n",
 			name, float64(k.timed)/f.seconds, f.seconds, f.own, f.kafka, f.peak>>20, s.Files, float64(s.Bytes)/(1<<20))
 	}
-	row("Forebay", ours, k.summary(byForebay))
-	row(rivalName, theirs, k.summary(byConnect))
+	row("Forebay", middle.ours, k.summary(byForebay))
+	row(rivalName, middle.theirs, k.summary(byConnect))
+	row("DuckDB, from memory to one Parquet file", middle.limit, summary{})
 	publish(t, name, out.String()+verdict)
 }
 
@@ -210,15 +212,35 @@ func (k *lake) ask(method, path, body string) []byte {
 
 // digest counts and hashes the rows of a table's committed files.
 func (k *lake) digest(table string) string {
-	const script = `
-import sys, duckdb
+	return k.query(table, `print(db.execute("SELECT count(*), sum(hash(t)) FROM read_parquet(?) t", [files]).fetchone(), end="")`)
+}
+
+// limit loads the rows into DuckDB's memory, and measures how long DuckDB takes to write and sync
+// them as Parquet, with the same compression.
+func (k *lake) limit(first, count int) (cost copied) {
+	printed := k.query(byForebay, fmt.Sprintf(`
+db.execute("CREATE TABLE rows AS FROM read_parquet(?) WHERE id >= %d AND id < %d", [files])
+out, cpu, began = %q, time.process_time(), time.perf_counter()
+db.execute(f"COPY rows TO '{out}' (FORMAT parquet, COMPRESSION zstd)")
+os.fsync(os.open(out, os.O_RDONLY))
+print(time.perf_counter() - began, time.process_time() - cpu)
+os.remove(out)`, first, first+count, filepath.Join(k.t.TempDir(), "rows.parquet")))
+	_, err := fmt.Sscan(printed, &cost.seconds, &cost.own)
+	k.check(err)
+	return cost
+}
+
+// query runs Python statements, for which db is DuckDB and files lists a table's committed files.
+func (k *lake) query(table, statements string) (printed string) {
+	const preamble = `
+import os, sys, time, duckdb
 from pyiceberg.catalog.rest import RestCatalog
 tasks = RestCatalog("lake", uri=sys.argv[1]).load_table(sys.argv[2]).scan().plan_files()
 files = ["/" + task.file.file_path.removeprefix("file:").lstrip("/") for task in tasks]
 db = duckdb.connect(config={"autoinstall_known_extensions": False})
 db.execute("SET enable_progress_bar = false")
-print(db.execute("SELECT count(*), sum(hash(t)) FROM read_parquet(?) t", [files]).fetchone(), end="")`
-	cmd := exec.CommandContext(k.t.Context(), "python3", "-c", script, "http://"+k.catalog.Addr, "db."+table)
+`
+	cmd := exec.CommandContext(k.t.Context(), "python3", "-c", preamble+statements, "http://"+k.catalog.Addr, "db."+table)
 	cmd.Env, cmd.Stderr = append(os.Environ(), "PYTHONPATH="+testserver.Installed("readers")), os.Stderr
 	out, err := cmd.Output()
 	k.check(err)

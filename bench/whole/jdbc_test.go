@@ -3,24 +3,27 @@ package whole
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"forebay/bench/internal/orders"
 	"forebay/internal/test/await"
 	"forebay/internal/test/debezium"
-	"forebay/internal/test/testserver"
 )
 
 const (
-	// Each of these names a topic and its table.
-	byForebay, byJDBC = "by_forebay", "by_jdbc"
+	// Each of these names a table. The first two also name its topic.
+	byForebay, byJDBC, byClient = "by_forebay", "by_jdbc", "by_client"
 
 	orderPartitions = 4
+
+	// addedRoundTrip is typical of a database in another availability zone.
+	addedRoundTrip = 2 * time.Millisecond
 )
 
 // TestJDBC copies records with Connect's schema into PostgreSQL, by Forebay and by Debezium's JDBC
@@ -31,71 +34,91 @@ const (
 //	FOREBAY_BENCH_RELEASES a release, such as 0.6, that takes the place of the peer
 //	FOREBAY_BENCH_PROFILE  a directory for Forebay's CPU profile
 func TestJDBC(t *testing.T) {
-	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures Forebay beside Debezium's JDBC sink; run it with `make bench-jdbc`")
-	}
-	newCopying(t, encoding{record: orders.New().WithSchema().Append}, nil).measure("jdbc")
+	needJDBC(t)
+	newCopying(t, encoding{record: orders.New().WithSchema().Append}, startPostgres(t)).measure("jdbc")
 }
 
 // TestJDBCAvro is [TestJDBC] with Avro and a schema registry.
 func TestJDBCAvro(t *testing.T) {
-	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures Avro beside Debezium's JDBC sink; run it with `make bench-jdbc`")
-	}
-	newCopying(t, avroOrders(t), nil).measure("jdbc-avro")
+	needJDBC(t)
+	newCopying(t, avroOrders(t), startPostgres(t)).measure("jdbc-avro")
 }
 
 // TestJDBCUpserts is [TestJDBC] with Debezium's change events, which both apply as upserts.
 func TestJDBCUpserts(t *testing.T) {
-	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures upserts beside Debezium's JDBC sink; run it with `make bench-jdbc`")
+	needJDBC(t)
+	newCopying(t, jsonChanges(t), startPostgres(t)).measure("jdbc-upserts")
+}
+
+// TestChanges is [TestJDBCUpserts] as people run it. The database is at a distance, and Forebay has
+// the settings that `forebay init` writes, which include the continuous audit.
+func TestChanges(t *testing.T) {
+	needJDBC(t)
+	for _, c := range []struct {
+		name     string
+		engine   func(*testing.T) *engine
+		encoding func(*testing.T) encoding
+	}{
+		{"postgres-json", startPostgres, jsonChanges},
+		{"postgres-avro", startPostgres, avroChanges},
+		{"mysql-json", startMySQL, jsonChanges},
+		{"mysql-avro", startMySQL, avroChanges},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			run := newCopying(t, c.encoding(t), c.engine(t))
+			run.address, run.asInit = atDistance(t, run.server.address, addedRoundTrip), true
+			run.measure("changes-" + c.name)
+		})
 	}
-	changes := orders.New().Changes(orderPartitions)
-	newCopying(t, encoding{record: changes.Append}, changes.Key).measure("jdbc-upserts")
+}
+
+func needJDBC(t *testing.T) {
+	t.Helper()
+	if os.Getenv("FOREBAY_BENCH") == "" {
+		t.Skip("skipped: measures Forebay beside Debezium's JDBC sink; run it with `make bench-jdbc`")
+	}
 }
 
 func (c *copying) measure(name string) {
 	own := c.byForebay(c.program, byForebay)
 	rivalName, rival := c.rival()
-	ours, theirs, verdict := c.inTurns(c, [2]contender{own, rival}, c.warm, c.timed)
-	c.compare()
+	c.limit(0, c.warm)
+	middle, verdict := c.inTurns(c, [2]contender{own, rival}, c.warm, c.timed)
+	c.compare(byJDBC)
+	c.compare(byClient)
 	var out strings.Builder
 	fmt.Fprintf(&out, "%d records of about %d bytes, after %d to warm up. The tables are equal, row by row.\n\n",
 		c.timed, len(c.record(nil, c.timed)), c.warm)
-	out.WriteString("| | records/s | seconds | own CPU s | PostgreSQL's | Kafka's | peak MiB |\n|---|---|---|---|---|---|---|\n")
+	fmt.Fprintf(&out, "| | records/s | seconds | own CPU s | %s's | Kafka's | peak MiB |\n|---|---|---|---|---|---|---|\n", c.server.name)
 	row := func(name string, f copied) {
 		fmt.Fprintf(&out, "| %s | %.0f | %.1f | %.1f | %.1f | %.1f | %d |\n",
-			name, float64(c.timed)/f.seconds, f.seconds, f.own, f.postgres, f.kafka, f.peak>>20)
+			name, float64(c.timed)/f.seconds, f.seconds, f.own, f.database, f.kafka, f.peak>>20)
 	}
-	row("Forebay", ours)
-	row(rivalName, theirs)
+	row("Forebay", middle.ours)
+	row(rivalName, middle.theirs)
+	row("a bare client", middle.limit)
 	publish(c.t, name, out.String()+verdict)
 }
 
 // copying holds the servers that both programs use, in turns.
 type copying struct {
 	*staging
-	address     string // of PostgreSQL
-	db          *pgx.Conn
+	server *engine
+	// address is where the contenders connect to the server.
+	address     string
+	asInit      bool
 	warm, timed int // records
 }
 
-// newCopying takes a key only for upserts.
-func newCopying(t *testing.T, e encoding, key func(int) []byte) *copying {
+func newCopying(t *testing.T, e encoding, server *engine) *copying {
 	t.Helper()
 	const step = 2 * orderPartitions // so many change events end with an insert in each partition
 	warm := max(100, int(setting(t, "FOREBAY_BENCH_RECORDS", 600_000))) / 4 / step * step
-	c := &copying{staging: newStaging(t, e.record), warm: warm, timed: 4 * warm}
-	c.encoding, c.key = e, key
-	// A vacuum of the first table would fall into the second program's time.
-	c.address = testserver.Postgres(t, testserver.Options{Args: []string{"-c", "autovacuum=off"}}).Addr
-	var err error
-	c.db, err = pgx.Connect(t.Context(), c.dsn())
-	c.check(err)
-	t.Cleanup(func() { _ = c.db.Close(context.WithoutCancel(t.Context())) })
+	c := &copying{staging: newStaging(t, e.record), server: server, address: server.address, warm: warm, timed: 4 * warm}
+	c.encoding = e
+	server.exec(t, server.create(byClient))
 	for _, name := range []string{byForebay, byJDBC} {
-		_, err = c.db.Exec(t.Context(), createOrders(name))
-		c.check(err)
+		server.exec(t, server.create(name))
 		c.createTopic(name, orderPartitions)
 		c.stage(name, 0, c.warm)
 		c.commit()
@@ -104,8 +127,6 @@ func newCopying(t *testing.T, e encoding, key func(int) []byte) *copying {
 }
 
 func (c *copying) upserts() bool { return c.key != nil }
-
-func (c *copying) dsn() string { return "postgres://postgres@" + c.address + "/postgres" }
 
 func (c *copying) rival() (name string, _ contender) {
 	if release, ok := c.rivalRelease(c.t); ok {
@@ -117,11 +138,11 @@ func (c *copying) rival() (name string, _ contender) {
 func (c *copying) byForebay(program, table string) contender {
 	j := c.job(c.t, scenario{}, table)
 	j.Forebay = program
-	path, err := configure(j.Dir, "forebay/postgres.toml", struct {
+	path, err := configure(j.Dir, "forebay/sql.toml", struct {
 		job
-		HTTP, DSN, Registry string
-		Upserts             bool
-	}{j, j.address(1), c.dsn(), c.registry, c.upserts()})
+		HTTP, Kind, DSN, Registry string
+		Upserts, AsInit           bool
+	}{j, j.address(1), c.server.kind, c.server.dsn(c.address), c.registry, c.upserts(), c.asInit})
 	c.check(err)
 	l := startWith(c.t, j, path)
 	c.t.Cleanup(l.stop)
@@ -130,7 +151,7 @@ func (c *copying) byForebay(program, table string) contender {
 }
 
 func (c *copying) byJDBC() contender {
-	set := []string{"tasks.max=2", "batch.size=5000"}
+	set := append(c.server.connector(c.address), "tasks.max=2", "batch.size=5000")
 	if c.upserts() {
 		set = append(set, "insert.mode=upsert", "primary.key.mode=record_key", "delete.enabled=true", "use.reduction.buffer=true")
 	}
@@ -141,10 +162,8 @@ func (c *copying) byJDBC() contender {
 	return contender{table: byJDBC, pid: w.PID(), log: w.Log}
 }
 
-// stage also has PostgreSQL write what the warm-up has left.
 func (c *copying) stage(topic string, first, count int) {
-	_, err := c.db.Exec(c.t.Context(), "CHECKPOINT")
-	c.check(err)
+	c.server.checkpoint()
 	c.staging.stage(topic, first, count)
 }
 
@@ -152,20 +171,54 @@ func (c *copying) stage(topic string, first, count int) {
 // program anything, because that would cost it time.
 func (c *copying) drain(by contender, all int) copied {
 	table, pid, broker := by.table, by.pid, c.cluster.PID(0)
-	own, kafka, postgres := c.used(pid), c.used(broker), c.postgresCPU()
-	began := time.Now()
-	c.commit()
-	await.Within(c.t, "all rows of "+table, runTimeout, func() bool { return c.arrived(table, all) }, by.log)
-	seconds, now := time.Since(began).Seconds(), c.used(pid)
-	cost := copied{seconds: seconds, own: now.cpu - own.cpu, kafka: c.used(broker).cpu - kafka.cpu, peak: now.peak}
-	for process, cpu := range c.postgresCPU() {
-		cost.postgres += cpu - postgres[process]
-	}
+	own, kafka := c.used(pid), c.used(broker)
+	cost := c.timeServer(func() {
+		c.commit()
+		await.Within(c.t, "all rows of "+table, runTimeout, func() bool { return c.arrived(table, all) }, by.log)
+	})
+	now := c.used(pid)
+	cost.own, cost.kafka, cost.peak = now.cpu-own.cpu, c.used(broker).cpu-kafka.cpu, now.peak
 	if c.upserts() {
 		all /= 2
 	}
 	if rows := c.count(table); rows != all {
 		c.t.Fatalf("%s has %d rows, want %d", table, rows, all)
+	}
+	return cost
+}
+
+// limit writes over one connection, in groups of about the size of Forebay's.
+func (c *copying) limit(first, count int) copied {
+	const groupRecords = 8 << 10
+	fields, id := orders.New(), func(number int) int { return number }
+	if c.upserts() {
+		fields, id = orderChanges.Rows(), orderChanges.ID
+	}
+	var groups []string
+	for from := first; from < first+count; from += groupRecords {
+		newest := map[int]int{}
+		for number := from; number < min(from+groupRecords, first+count); number++ {
+			newest[id(number)] = number
+		}
+		var rows []byte
+		for _, key := range slices.Sorted(maps.Keys(newest)) {
+			rows = fields.AppendSQL(append(rows, ','), newest[key])
+		}
+		groups = append(groups, string(rows[1:]))
+	}
+	write := c.server.bareClient(c.address, byClient, groups, c.upserts())
+	c.server.checkpoint()
+	syscall.Sync()
+	return c.timeServer(write)
+}
+
+// timeServer measures the duration of some work, and the server's CPU time.
+func (c *copying) timeServer(work func()) copied {
+	before, began := c.server.cpu(), time.Now()
+	work()
+	cost := copied{seconds: time.Since(began).Seconds()}
+	for process, cpu := range c.server.cpu() {
+		cost.database += cpu - before[process]
 	}
 	return cost
 }
@@ -176,28 +229,15 @@ func (c *copying) arrived(table string, records int) bool {
 }
 
 func (c *copying) count(from string) (rows int) {
-	c.check(c.db.QueryRow(c.t.Context(), "SELECT count(*) FROM "+from).Scan(&rows))
+	c.check(c.server.db.QueryRowContext(c.t.Context(), "SELECT count(*) FROM "+from).Scan(&rows))
 	return rows
 }
 
-// postgresCPU returns the CPU seconds of the server's processes, except the one that serves db.
-func (c *copying) postgresCPU() map[int]float64 {
-	var pids []int
-	c.check(c.db.QueryRow(c.t.Context(), "SELECT array_agg(pid) FROM pg_stat_activity WHERE pid <> pg_backend_pid()").Scan(&pids))
-	all := map[int]float64{}
-	for _, pid := range pids {
-		if cpu, err := cpuOf(pid); err == nil { // else it has just ended
-			all[pid] = cpu
-		}
-	}
-	return all
-}
-
-func (c *copying) compare() {
-	const differing = byForebay + " a FULL JOIN " + byJDBC + " b USING (id) WHERE a::text IS DISTINCT FROM b::text"
-	if rows := c.count(differing); rows > 0 {
-		var pair string
-		c.check(c.db.QueryRow(c.t.Context(), `SELECT concat(a, E'\n', b) FROM `+differing+" LIMIT 1").Scan(&pair))
-		c.t.Fatalf("%d rows differ. One of them, by Forebay and by the JDBC sink:\n%s", rows, pair)
+// compare fails the test unless a table has the same rows as Forebay's.
+func (c *copying) compare(table string) {
+	same := assignments("(a.%[1]s = b.%[1]s OR (a.%[1]s IS NULL AND b.%[1]s IS NULL))", " AND ")
+	ours, theirs, equal := c.count(byForebay), c.count(table), c.count(byForebay+" a JOIN "+table+" b USING (id) WHERE "+same)
+	if equal != ours || equal != theirs {
+		c.t.Fatalf("%s has %d rows and %s has %d, but only %d are equal", byForebay, ours, table, theirs, equal)
 	}
 }

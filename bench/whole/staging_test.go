@@ -21,8 +21,6 @@ type staging struct {
 	t        *testing.T
 	producer *kgo.Client
 	encoding
-	// key may be nil.
-	key func(number int) []byte
 }
 
 func newStaging(t *testing.T, record func([]byte, int) []byte) *staging {

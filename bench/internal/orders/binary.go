@@ -14,7 +14,9 @@ import (
 )
 
 // AvroSchema returns the schema of [Fields.AppendAvro].
-func (fields Fields) AvroSchema() string {
+func (fields Fields) AvroSchema() string { return fields.avroRecord("Order") }
+
+func (fields Fields) avroRecord(name string) string {
 	types := map[string]string{
 		"int": `"long"`, "float": `"double"`, "bool": `"boolean"`, "string": `"string"`,
 		"timestamp":     `{"type":"long","logicalType":"timestamp-millis"}`,
@@ -28,7 +30,7 @@ func (fields Fields) AvroSchema() string {
 		}
 		members = append(members, fmt.Sprintf(`{"name":%q,"type":%s}`, f.Name, typ))
 	}
-	return `{"type":"record","name":"Order","fields":[` + strings.Join(members, ",") + `]}`
+	return fmt.Sprintf(`{"type":"record","name":%q,"fields":[%s]}`, name, strings.Join(members, ","))
 }
 
 // AppendAvro appends the record of a number as bare Avro.

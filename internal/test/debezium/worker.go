@@ -71,10 +71,16 @@ func Sink(name, addr, topic string, set ...string) Connector {
 
 // AvroValues returns the entries of Connector.Set with which [AvroConverter] reads Confluent's wire format.
 // registry is the URL of an Apicurio server, without a path.
-func AvroValues(registry string) []string {
+func AvroValues(registry string) []string { return avroConverter("value", registry) }
+
+// AvroKeys is [AvroValues] for the keys.
+func AvroKeys(registry string) []string { return avroConverter("key", registry) }
+
+func avroConverter(part, registry string) []string {
+	registrySetting := part + ".converter.apicurio.registry."
 	return []string{
-		"value.converter=io.apicurio.registry.utils.converter.AvroConverter", "value.converter.apicurio.registry.url=" + registry + "/apis/registry/v2",
-		"value.converter.apicurio.registry.as-confluent=true", "value.converter.apicurio.registry.use-id=contentId",
+		part + ".converter=io.apicurio.registry.utils.converter.AvroConverter", registrySetting + "url=" + registry + "/apis/registry/v2",
+		registrySetting + "as-confluent=true", registrySetting + "use-id=contentId",
 	}
 }
 
