@@ -117,6 +117,13 @@ func (local *localLane) runOnce(stop, lifetime context.Context, led func()) (err
 			err = errors.Join(err, log.Close())
 		}
 	}()
+	if local.node.hub() != nil {
+		founding, end := context.WithCancel(lifetime)
+		var campaigning sync.WaitGroup
+		campaigning.Go(func() { local.node.members.CampaignForNewLane(founding, local.Number, lanePorts{local}, l) })
+		defer campaigning.Wait()
+		defer end()
+	}
 	err = local.leadUntil(stop, lifetime, l)
 	if err == nil {
 		led()

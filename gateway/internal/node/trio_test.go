@@ -140,6 +140,22 @@ func TestThreeNodesFormACluster(t *testing.T) {
 	c.wantOnce(100)
 }
 
+// Every hand-over makes a node open all sinks again, so a new cluster should need none.
+func TestThePreferredNodesLeadANewCluster(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, newBroker(t, trioPartitions, "clicks"), "clicks")
+	for _, p := range c.places {
+		p.node += "\nelectionTimeout = \"5s\"" // so that a slow machine starts no other election
+	}
+	c.start()
+	await.That(t, "a leader for each lane", func() bool { return !slices.Contains(c.leaders(), -1) })
+	for k, leader := range c.leaders() {
+		if _, lead := c.nodes[k].localLanes()[k].View(); leader != k || lead.Term.Number() != 2 {
+			t.Errorf("n%d did not win the first election of lane %d; n%d leads it", k+1, k, leader+1)
+		}
+	}
+}
+
 // produce writes n values to each partition. Their numbers start at from.
 func (c *trio) produce(from, n int) {
 	c.t.Helper()

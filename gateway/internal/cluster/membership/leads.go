@@ -45,10 +45,7 @@ func (r *reconciler) giveAway(term context.Context, all Reports, caughtUp func(s
 		return err
 	}
 	if wanted == nil {
-		wanted = roster{}
-		for _, m := range r.lane.Members() {
-			wanted[m.Node] = rosterEntry{}
-		}
+		wanted = rosterOf(r.lane.Members())
 	}
 	to := r.candidates(r.lane, wanted).readySuccessor(all, caughtUp)
 	if to == "" {

@@ -173,6 +173,15 @@ func votes(members []replicate.Member, node string) bool {
 	return slices.ContainsFunc(members, func(m replicate.Member) bool { return m.Node == node && m.Voter })
 }
 
+// rosterOf stands in for the roster until one is recorded.
+func rosterOf(members []replicate.Member) roster {
+	r := roster{}
+	for _, m := range members {
+		r[m.Node] = rosterEntry{}
+	}
+	return r
+}
+
 // preferredOf names the preferred leader of lane k: the k-th node by id, of those that stay.
 func (r roster) preferredOf(lane uint32) string {
 	var stay []string
