@@ -47,6 +47,9 @@ func (local *localLane) setLane(l *replicate.Lane) {
 }
 
 func (local *localLane) setLead(l *lanes.Lead) {
+	if l != nil {
+		local.node.lanes.NoteWorking()
+	}
 	local.Change(func(s *lanes.State) { s.Lead = l })
 }
 

@@ -21,6 +21,9 @@ func (n *Node) monitor(lifetime context.Context, running *sync.WaitGroup) {
 			if err := n.members.CheckAdopted(all); err != nil {
 				n.fail(err)
 			}
+			if all.AnyLaneWorks() {
+				n.lanes.NoteWorking()
+			}
 			n.noteCaughtUp(all, before)
 			n.readCertificates()
 		})

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"forebay/gateway/internal/cluster/forward"
+	"forebay/gateway/internal/node/status"
 	"forebay/gateway/internal/server/httpingest"
 	"forebay/internal/api"
 )
@@ -42,6 +43,8 @@ func (p postPorts) notReady() string {
 	switch {
 	case !led:
 		return api.ReasonNoLeader
+	case !p.n.lanes.HasWorked():
+		return status.ReasonNoLaneWorks
 	case tooNew:
 		return "the cluster has not yet confirmed that all nodes can receive records over HTTP"
 	case !room:

@@ -1,11 +1,15 @@
 package node
 
 import (
+	"context"
+	"fmt"
 	"strings"
+	"sync"
 	"testing"
 
 	"forebay/internal/test/await"
 	"forebay/replicate/state"
+	"forebay/sinks"
 )
 
 func (r *running) awaitReadyForPosts() {
@@ -42,4 +46,48 @@ func TestAClusterWithoutAVersionIsNotReadyForPosts(t *testing.T) {
 		return false
 	})
 	c.nodes[0].awaitReadyForPosts()
+}
+
+// A load balancer must not send requests while all leaders are still opening their sinks.
+func TestNoNodeIsReadyForPostsUntilALaneWorks(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t, newBroker(t, trioPartitions, "clicks"), "clicks")
+	for _, p := range c.places {
+		p.node += "\nlanes = 1"
+		p.sinks += webReceiver(t)
+	}
+	c.start()
+	c.awaitReady()
+	for _, n := range c.nodes {
+		n.awaitReadyForPosts()
+	}
+	c.stopTogether()
+
+	opened := make(chan struct{})
+	for _, p := range c.places {
+		p.sinks += fmt.Sprintf("[sinks.slow.file]\ndir = %q\nshared = true\n", c.shared+"-slow")
+		p.with(&fakeSink{name: "slow", open: func(context.Context, sinks.Identity) error { <-opened; return nil }})
+	}
+	release := sync.OnceFunc(func() { close(opened) })
+	defer release()
+	c.start()
+	await.That(t, "the followers to catch up", func() bool {
+		following := 0
+		for _, n := range c.nodes {
+			if lanes := n.localLanes(); len(lanes) == 1 && lanes[0].CaughtUp.Load() && (postPorts{n.Node}).OtherLeader(0) != "" {
+				following++
+			}
+		}
+		return following == 2
+	})
+	for i, n := range c.nodes {
+		if reasons, reason := n.Ready(), (postPorts{n.Node}).notReady(); len(reasons) == 0 || reason == "" {
+			t.Errorf("n%d is ready although no lane accepts records: the node says %q, and its receiver %q", i+1, reasons, reason)
+		}
+	}
+	release()
+	c.awaitReady()
+	for _, n := range c.nodes {
+		n.awaitReadyForPosts()
+	}
 }

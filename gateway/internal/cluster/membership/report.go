@@ -148,6 +148,16 @@ func (m *Manager) laneReport(number uint32, own Lane) LaneReport {
 	return r
 }
 
+// AnyLaneWorks reports whether some node leads a lane, and is ingesting and delivering.
+func (all Reports) AnyLaneWorks() bool {
+	for _, r := range all {
+		if slices.ContainsFunc(r.Lanes, func(l LaneReport) bool { return l.Works }) {
+			return true
+		}
+	}
+	return false
+}
+
 // leaderOf names the node that reports leading a lane, or "". Among several, the latest term wins.
 func leaderOf(lane uint32, all Reports) string {
 	leader, term := "", uint64(0)

@@ -37,6 +37,7 @@ type Config struct {
 type Set struct {
 	config Config
 	hub    atomic.Pointer[peer.Hub]
+	worked atomic.Bool
 
 	mu            sync.Mutex
 	lanes         []*Lane // by number, once their count is known
@@ -89,6 +90,13 @@ func (s *Set) OpenLanes() iter.Seq2[*replicate.Lane, *destinations.LaneState] {
 		}
 	}
 }
+
+// NoteWorking records that the leader of some lane, on any node, is ingesting and delivering.
+func (s *Set) NoteWorking() { s.worked.Store(true) }
+
+// HasWorked reports whether NoteWorking has been called since the process started. Before that, the
+// leaders may still be opening their sinks, and then accept no records.
+func (s *Set) HasWorked() bool { return s.worked.Load() }
 
 // FencedSink names a sink whose destination a newer log holds in any lane, or returns "".
 func (s *Set) FencedSink() string {

@@ -103,8 +103,14 @@ func (v *Reporter) Ready() []string {
 			reasons = append(reasons, reason)
 		}
 	}
+	if len(reasons) == 0 && !v.Lanes.HasWorked() && len(v.InForce.File().HTTPSources()) > 0 {
+		return []string{ReasonNoLaneWorks}
+	}
 	return reasons
 }
+
+// ReasonNoLaneWorks is why a starting node with an HTTP receiver is not ready, although it knows the leaders.
+const ReasonNoLaneWorks = "no lane accepts records yet, because the leaders are still opening their sinks"
 
 // ready lists what keeps the lane from being ready: to receive if this node leads it, otherwise to
 // take over.
