@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // field is one key of a table, with the Go value that holds it.
@@ -19,18 +20,42 @@ type field struct {
 // fieldsOf returns the keys of a struct in order, including those of embedded structs. A field
 // with the tag only:"TABLE" is a key only in tables whose names end so.
 func fieldsOf(table string, v reflect.Value) []field {
-	var fields []field
-	for _, f := range reflect.VisibleFields(v.Type()) {
-		if !strings.HasSuffix(table, f.Tag.Get("only")) {
+	members := membersOf(v.Type())
+	fields := make([]field, 0, len(members))
+	for _, m := range members {
+		if !strings.HasSuffix(table, m.only) {
 			continue
 		}
-		if key, _, _ := strings.Cut(f.Tag.Get("toml"), ","); key != "" && key != "-" {
-			fields = append(fields, field{table: table, key: key, tag: f.Tag, value: v.FieldByIndex(f.Index)})
-		} else if last := len(fields) - 1; last >= 0 && f.Tag.Get("stated") == fields[last].key {
-			fields[last].stated = v.FieldByIndex(f.Index)
+		if m.key != "" && m.key != "-" {
+			fields = append(fields, field{table: table, key: m.key, tag: m.tag, value: v.FieldByIndex(m.index)})
+		} else if last := len(fields) - 1; last >= 0 && m.stated == fields[last].key {
+			fields[last].stated = v.FieldByIndex(m.index)
 		}
 	}
 	return fields
+}
+
+// member is a field of a struct type, with the values of its tags.
+type member struct {
+	index             []int
+	tag               reflect.StructTag
+	key, only, stated string
+}
+
+// membersByType has the results of membersOf, because each sink needs the same ones several times.
+var membersByType sync.Map
+
+func membersOf(t reflect.Type) []member {
+	if known, found := membersByType.Load(t); found {
+		return known.([]member)
+	}
+	var members []member
+	for _, f := range reflect.VisibleFields(t) {
+		key, _, _ := strings.Cut(f.Tag.Get("toml"), ",")
+		members = append(members, member{f.Index, f.Tag, key, f.Tag.Get("only"), f.Tag.Get("stated")})
+	}
+	membersByType.Store(t, members)
+	return members
 }
 
 // allFields returns the keys of a struct and of the tables in it. An absent table gives its keys

@@ -151,26 +151,27 @@ func ruleOf(key, sink string) rule {
 		parts = append([]string{"receiver"}, parts[2:]...)
 	}
 	for _, r := range rules {
-		if matches(strings.Split(r.pattern, "."), parts) {
+		if matches(r.pattern, parts) {
 			return r
 		}
 	}
 	return rule{}
 }
 
-func matches(pattern, parts []string) bool {
-	for i, want := range pattern {
-		if i == len(parts) {
+func matches(pattern string, parts []string) bool {
+	for want := range strings.SplitSeq(pattern, ".") {
+		if len(parts) == 0 {
 			return false
 		}
 		if want == "**" {
 			return true
 		}
-		if ok, _ := path.Match(want, parts[i]); !ok {
+		if ok, _ := path.Match(want, parts[0]); !ok {
 			return false
 		}
+		parts = parts[1:]
 	}
-	return len(pattern) == len(parts)
+	return len(parts) == 0
 }
 
 func (r rule) reason() string { return cmp.Or(r.why, whyDefault) }
