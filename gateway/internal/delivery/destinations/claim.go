@@ -151,12 +151,15 @@ func (cl *claimer) claim(ctx context.Context, names []string) ([]batcher.SinkCon
 		})
 	}
 	errs := cl.probeAll(ctx, configured)
-	var refused []refusal
+	var enrolling sync.WaitGroup // so that the entries of many sinks share a sync
 	for i := range configured {
-		err := errs[i]
-		if err == nil {
-			err = cl.enroll(ctx, &configured[i], made[i])
+		if errs[i] == nil {
+			enrolling.Go(func() { errs[i] = cl.enroll(ctx, &configured[i], made[i]) })
 		}
+	}
+	enrolling.Wait()
+	var refused []refusal
+	for i, err := range errs {
 		if err != nil {
 			refused = append(refused, cl.refuseClaim(ctx, configured[i].Name, made[i], err))
 		}

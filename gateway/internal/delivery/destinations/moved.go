@@ -59,12 +59,18 @@ func (r *Registry) Locate(ctx context.Context) {
 			if err != nil {
 				return
 			}
-			r.places.Store(name, place)
+			if before, _ := r.places.Load(name); before != place {
+				r.places.Store(name, place)
+			}
 			if !r.exactlyOnce(name) {
 				return
 			}
 			for l, s := range r.node.OpenLanes() {
-				if known, there := l.Sink(name); there && !known.Paused {
+				switch known, there := l.Sink(name); {
+				case !there || known.Paused:
+				case known.Destination == place:
+					s.moveChecks.Delete(name)
+				default:
 					s.moveChecks.Store(name, moveCheck{place, r.checkMove(ctx, l, known, locator.sink, place)})
 				}
 			}

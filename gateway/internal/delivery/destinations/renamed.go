@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"forebay/gateway/internal/delivery/sinkbuild"
 	"forebay/gateway/internal/delivery/sinkstate"
@@ -33,7 +34,11 @@ func (cl *claimer) formerName(ctx context.Context, name string, sink *sinkbuild.
 	if was, begun := sinkstate.FormerName.Of(cl.lane, name); begun && !cl.isReused(was, name) {
 		return was
 	}
-	if _, known := cl.lane.Sink(name); known {
+	isUnconfigured := func(old record.SinkState) bool {
+		_, configured := cl.config.Sinks[old.Name]
+		return !configured
+	}
+	if _, known := cl.lane.Sink(name); known || !slices.ContainsFunc(cl.lane.Sinks(), isUnconfigured) {
 		return ""
 	}
 	if sink.Ownership.Claimant == nil {
@@ -50,9 +55,8 @@ func (cl *claimer) formerName(ctx context.Context, name string, sink *sinkbuild.
 		return ""
 	}
 	for _, old := range cl.lane.Sinks() {
-		_, configured := cl.config.Sinks[old.Name]
 		renamedByAnotherLane := claim.Sink == name && !claim.NeverRenamed && old.Destination == place
-		if !configured && (claim.Sink == old.Name || renamedByAnotherLane) {
+		if isUnconfigured(old) && (claim.Sink == old.Name || renamedByAnotherLane) {
 			return old.Name
 		}
 	}
