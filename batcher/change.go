@@ -96,7 +96,7 @@ func (b *Batcher) Replace(ctx context.Context, name string, build func() (SinkCo
 	if old != nil {
 		old.mu.Lock()
 		w.shown.LastSuccess = old.shown.LastSuccess
-		copy(w.history.ring, old.history.ring)
+		w.history.inherit(&old.history)
 		old.mu.Unlock()
 	}
 	b.mu.Lock()

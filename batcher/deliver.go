@@ -77,9 +77,9 @@ func (w *worker) beginAttempt(info record.BatchInfo) *job {
 			w.shown.Retries = 0 // failures before the cut do not lengthen the backoff
 		}
 	}
-	d := w.history.slot(j.id)
-	d.Sink, d.State, d.StartedAt = w.cfg.Name, StateDelivering, j.wall
-	d.Attempts, d.SchedulingDelay = int(j.attempts), j.scheduling
+	w.history.update(j.id.Seq, func(d *Delivery) {
+		d.State, d.StartedAt, d.Attempts, d.SchedulingDelay = StateDelivering, j.wall, int(j.attempts), j.scheduling
+	})
 	return j
 }
 
@@ -204,9 +204,7 @@ func (w *worker) reportDelivered(a *attempt) {
 	w.clearFailure()
 	w.mu.Lock()
 	w.shown.LastSuccess, w.shown.StartedAt = now, time.Time{}
-	d := w.history.slot(j.id)
-	d.State, d.DoneAt, d.ProcessingTime = StateDone, now, processing
-	d.TotalDelay = d.SchedulingDelay + processing
+	w.history.update(j.id.Seq, func(d *Delivery) { d.State, d.DoneAt, d.ProcessingTime = StateDone, now, processing })
 	w.mu.Unlock()
 	w.logger.Debug("batch delivered",
 		"batch", j.id.String(), "records", records, "attempts", j.attempts)
@@ -220,8 +218,7 @@ func (w *worker) reportLost(a *attempt, err error) {
 		"batch", j.id.String(), "batches", len(a.parts), "error", err)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	d := w.history.slot(j.id)
-	d.State, d.Error = StateLost, err.Error()
+	w.history.update(j.id.Seq, func(d *Delivery) { d.State, d.Error = StateLost, err.Error() })
 	w.shown.StartedAt = time.Time{}
 }
 

@@ -57,7 +57,7 @@ func (w *worker) showStarted(j *job) {
 func (w *worker) showWithdrawn(j *job) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.history.forget(j.id)
+	w.history.forget(j.id.Seq)
 }
 
 // showFailure puts a failure into the status and the history.
@@ -78,8 +78,7 @@ func (w *worker) showFailure(state State, wait time.Duration, err error) {
 		w.shown.NextRetry = w.now().Add(wait)
 	}
 	if w.job != nil {
-		d := w.history.slot(w.job.id)
-		d.State, d.Error = state, err.Error()
+		w.history.update(w.job.id.Seq, func(d *Delivery) { d.State, d.Error = state, err.Error() })
 	}
 }
 

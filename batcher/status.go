@@ -118,41 +118,6 @@ func (b *Batcher) Recent(sink string, limit int) []Delivery {
 	return nil
 }
 
-// history keeps the newest deliveries of one sink. Its owner's lock guards it.
-type history struct{ ring []Delivery }
-
-// slot returns the entry of a batch. It overwrites any other batch in that place.
-func (h *history) slot(id record.BatchID) *Delivery {
-	d := &h.ring[id.Seq%uint64(len(h.ring))]
-	if d.Batch != id {
-		*d = Delivery{Batch: id}
-	}
-	return d
-}
-
-// forget removes the entry of a batch.
-func (h *history) forget(id record.BatchID) {
-	if d := &h.ring[id.Seq%uint64(len(h.ring))]; d.Batch == id {
-		*d = Delivery{}
-	}
-}
-
-func (h *history) find(seq uint64) (Delivery, bool) {
-	d := h.ring[seq%uint64(len(h.ring))]
-	return d, seq != 0 && d.Batch.Seq == seq
-}
-
-// recent lists deliveries from batch from backwards.
-func (h *history) recent(from uint64, limit int) []Delivery {
-	var all []Delivery
-	for seq, n := from, 0; seq > 0 && n < len(h.ring) && len(all) < limit; seq, n = seq-1, n+1 {
-		if d, ok := h.find(seq); ok {
-			all = append(all, d)
-		}
-	}
-	return all
-}
-
 // cutTimes remembers when the newest batches were cut. It uses the monotonic clock, so setting the
 // wall clock changes no delay. Safe for concurrent use.
 type cutTimes struct {

@@ -84,7 +84,7 @@ func newWorker(b *Batcher, cfg SinkConfig) *worker {
 		skips:          make(chan skipRequest),
 		lifecycle:      lifecycle{stop: make(chan struct{})},
 		shown:          SinkStatus{Name: cfg.Name, State: StateIdle},
-		history:        history{ring: make([]Delivery, b.cfg.History)},
+		history:        newHistory(cfg.Name, b.cfg.Lane, b.cfg.History),
 	}
 	if b.log != nil { // New also checks a configuration without a log
 		if state, _ := b.log.Sink(cfg.Name); state.Paused {

@@ -82,6 +82,10 @@ func (f *Findings) Add(other *Findings) {
 	for name := range other.Unused {
 		f.NoteUnused([]byte(name))
 	}
+	if f.Columns == nil { // the status copies the findings of every sink each second
+		f.Columns = maps.Clone(other.Columns)
+		return
+	}
 	for name, use := range other.Columns {
 		f.NoteColumn(name, use)
 	}
