@@ -111,7 +111,7 @@ func (p *pass) bindCached(ctx context.Context, name string) (*Table, error) {
 	var t *Table
 	l := p.layout
 	err := p.step(ctx, "table", func(ctx context.Context, tx Tx) (err error) {
-		t, err = alter.Bind(ctx, l, tx, name, cached.stored)
+		t, err = alter.BindUnverified(ctx, l, tx, name, cached.stored)
 		return err
 	})
 	switch {

@@ -33,6 +33,20 @@ func Bind(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, name string, 
 	return t, tx.Prepare(ctx, t)
 }
 
+// BindUnverified is Bind for a definition that may be outdated. It never alters the table, and returns
+// [planning.ErrUndefined] instead.
+func BindUnverified(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, name string, stored *sqlmodel.Stored) (*sqlmodel.Table, error) {
+	t, changes, err := planning.Plan(l, tx, name, stored)
+	if err != nil {
+		return nil, err
+	}
+	if len(changes) > 0 {
+		return nil, planning.ErrUndefined
+	}
+	planning.MarkKept(l, t)
+	return t, tx.Prepare(ctx, t)
+}
+
 // define creates a table or adds its missing columns.
 func define(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Definer, name string, stored *sqlmodel.Stored) error {
 	_, changes, err := planning.Plan(l, tx, name, stored)
