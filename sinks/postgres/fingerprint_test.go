@@ -20,6 +20,7 @@ func TestDefinitionsAndPipelines(t *testing.T) {
 	f := flavor(testserver.Postgres(t, quick()))
 	t.Run("Costs", func(t *testing.T) { costs(t, f.New(t)) })
 	t.Run("Outcomes", f.CachedDefinitions)
+	t.Run("Probe", func(t *testing.T) { openingAfterAProbe(t, f) })
 	t.Run("Changes", func(t *testing.T) { changedDefinitions(t, f.New(t)) })
 	t.Run("Locks", func(t *testing.T) { lockedDefinitions(t, f.New(t)) })
 	t.Run("UnsafeLedger", func(t *testing.T) {

@@ -70,7 +70,7 @@ func (plainDialect) Qualify(table string) string { return table }
 
 func importingSink() *Sink {
 	l := &sqlmodel.Layout{HasFields: true, Dialect: plainDialect{}, Logger: slog.New(slog.DiscardHandler)}
-	return &Sink{layout: l, board: noticeboard.New(l), ledger: ledger.NewClaim(ledger.NewStore(l), sinks.Identity{}, nil).Lane}
+	return &Sink{layout: l, board: noticeboard.New(l), ledger: ledger.NewClaim(ledger.NewStore(l), sinks.Identity{}, nil, nil).Lane}
 }
 
 func TestUnreadableNotesDoNotFailTheOpening(t *testing.T) {

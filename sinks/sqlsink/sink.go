@@ -100,6 +100,8 @@ type Sink struct {
 	fixed string
 	// owned is nil unless the sink records an owner for each of its tables.
 	owned *ledger.OwnedTables
+	// probe is nil unless the last opening was a successful probe of a fixed table on a server.
+	probe *probedClaim
 
 	// careful is true if the server rejected a row of the last batch. The next batch then starts in
 	// careful mode, in which a bad row does not abort the transaction.

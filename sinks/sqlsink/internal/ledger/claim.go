@@ -15,6 +15,10 @@ import (
 type Claim struct {
 	*Lane
 	tables TableKeeper
+	// cached returns a transaction whose Describe saves the definition for the first batch.
+	cached func(sqlmodel.Tx) sqlmodel.Tx
+	// isTablePresent is true if a quick query has found the table of a new sink.
+	isTablePresent bool
 	// row is the lane's row as the claim has found it.
 	row laneRow
 	// fixed and owned become the Fixed and Owned fields of the [ClaimResult].
@@ -48,13 +52,13 @@ type ClaimResult struct {
 
 // NewClaim returns a claim for the given identity. The claim's Lane can be used once Run has
 // succeeded.
-func NewClaim(st Store, id sinks.Identity, tables TableKeeper) *Claim {
+func NewClaim(st Store, id sinks.Identity, tables TableKeeper, cached func(sqlmodel.Tx) sqlmodel.Tx) *Claim {
 	if id.Next.Seq == 0 {
 		id.Next = record.BatchID{Lane: id.Lane, Seq: 1}
 	}
 	lg := &Lane{layout: st.layout, store: st, id: id, key: st.layout.Target.Table}
 	lg.positions = &positionsTable{lane: lg}
-	return &Claim{Lane: lg, tables: tables}
+	return &Claim{Lane: lg, tables: tables, cached: cached}
 }
 
 // Result returns what the claim has found. It is valid once Run has succeeded.
@@ -84,6 +88,34 @@ func (c *Claim) Run(ctx context.Context, conn sqlmodel.Conn) error {
 	}
 }
 
+// Resume takes the place of Run if an earlier claim of the same term has just succeeded, with the given
+// result. It only checks and updates the lane's row, because the other steps would change nothing. If
+// that row is no longer as the earlier claim has left it, Resume calls Run.
+func (c *Claim) Resume(ctx context.Context, conn sqlmodel.Conn, earlier ClaimResult) error {
+	if err := conn.Begin(ctx); err != nil {
+		return err
+	}
+	isUnchanged := false
+	err := conn.Step(ctx, "claim", func(ctx context.Context, tx sqlmodel.Tx) error {
+		row, err := c.readLane(ctx, tx, locked)
+		if sqlmodel.IsTransient(ctx, err) {
+			return err
+		}
+		if isUnchanged = err == nil && row.term == c.id.Term && row.firstMissing() >= earlier.FirstMissing; !isUnchanged {
+			return tx.Exec(ctx, `ROLLBACK`)
+		}
+		c.fixed = earlier.Fixed
+		if err := c.updateLane(ctx, tx, row); err != nil {
+			return err
+		}
+		return CommitFlushed(ctx, tx)
+	})
+	if err != nil || isUnchanged {
+		return err
+	}
+	return c.Run(ctx, conn)
+}
+
 // unclaimed returns the error for a database that stores no owner, or nil if the sink may claim
 // such a database.
 func (c *Claim) unclaimed() error {
@@ -103,7 +135,7 @@ func (c *Claim) prepare(ctx context.Context, conn sqlmodel.Conn) error {
 func (c *Claim) prepareServer(ctx context.Context, tx sqlmodel.Tx) error {
 	server := tx.(sqlmodel.ServerTx)
 	_, owned, err := c.checkOwner(ctx, tx)
-	if err == nil && !owned {
+	if err == nil && !owned && !c.isTablePresent {
 		err = c.store.RefuseNamesake(ctx, tx)
 	}
 	if err != nil {
@@ -255,11 +287,10 @@ func (c *Claim) writeOwner(ctx context.Context, tx sqlmodel.Querier, is owner, o
 
 // raiseTerm checks the lane's row and stores the new term in it. After the commit, a leader with a
 // lower term can no longer apply a batch.
-func (c *Claim) raiseTerm(ctx context.Context, tx sqlmodel.Querier) (err error) {
-	id := &c.id
-	c.row, err = c.readLane(ctx, tx, locked)
+func (c *Claim) raiseTerm(ctx context.Context, tx sqlmodel.Querier) error {
+	row, err := c.readLane(ctx, tx, locked)
 	if errors.Is(err, errNoRow) {
-		if err := id.CheckHas(0); err != nil {
+		if err := c.id.CheckHas(0); err != nil {
 			return err
 		}
 		c.row = laneRow{isNew: true}
@@ -268,8 +299,13 @@ func (c *Claim) raiseTerm(ctx context.Context, tx sqlmodel.Querier) (err error) 
 	if err != nil {
 		return err
 	}
-	row := c.row
-	before := c.row.firstMissing()
+	return c.updateLane(ctx, tx, row)
+}
+
+// updateLane is raiseTerm for a row that exists, and that the transaction has locked.
+func (c *Claim) updateLane(ctx context.Context, tx sqlmodel.Querier, row laneRow) (err error) {
+	id, before := &c.id, row.firstMissing()
+	c.row = row
 	if row.term > id.Term {
 		return fenced(row.term, id.Term)
 	}

@@ -13,6 +13,9 @@ func (c *Claim) clearDropped(ctx context.Context, conn sqlmodel.Conn) error {
 	if !c.id.New || c.layout.Pattern != nil {
 		return nil
 	}
+	if err := conn.Step(ctx, "", c.lookForTable); err != nil || c.isTablePresent {
+		return err
+	}
 	if err := conn.Begin(ctx); err != nil {
 		return err
 	}
@@ -25,6 +28,14 @@ func (c *Claim) clearDropped(ctx context.Context, conn sqlmodel.Conn) error {
 		}
 		return tx.Commit(ctx)
 	})
+}
+
+// lookForTable sets isTablePresent, if the dialect can do so without reading the table's definition.
+func (c *Claim) lookForTable(ctx context.Context, tx sqlmodel.Tx) (err error) {
+	if checker, ok := tx.(sqlmodel.DurabilityChecker); ok {
+		c.isTablePresent, err = checker.AreDurable(ctx, []string{c.layout.Target.Table})
+	}
+	return err
 }
 
 // deleteMarksOfDropped deletes the owner and the rows of all lanes if the table no longer exists.

@@ -19,7 +19,7 @@ func (c *Claim) prepareTable(ctx context.Context, tx sqlmodel.Tx, owned bool) er
 	if err := c.tables.CheckRewrites(ctx, tx); err != nil {
 		return err
 	}
-	stored, gone, err := c.store.FindFixed(ctx, tx)
+	stored, gone, err := c.store.FindFixed(ctx, c.cached(tx))
 	// Version 0.2 treats braces as part of the name. If a database file has a table with that
 	// literal name, the sink keeps using it.
 	if err != nil || (stored == nil && c.layout.Pattern != nil) {
