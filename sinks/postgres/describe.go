@@ -27,7 +27,7 @@ SELECT (SELECT relname FROM pg_class WHERE oid = i.indexrelid),
 	(SELECT attname FROM pg_attribute WHERE attrelid = i.indrelid AND attnum = i.indkey[k] AND attgenerated = ''),
 	i.indrelid = $oid AND i.indisprimary, k,
 	(SELECT format('%s.%I', collnamespace::regnamespace, collname) FROM pg_collation WHERE oid = i.indcollation[k] AND NOT collisdeterministic),
-	EXISTS (SELECT FROM pg_opclass WHERE oid = i.indclass[k] AND opcintype IN ('bpchar'::regtype, to_regtype('citext')))
+	(SELECT opcintype IN ('bpchar'::regtype, to_regtype('citext')) FROM pg_opclass WHERE oid = i.indclass[k])
 FROM pg_index i, generate_series(0, i.indnkeyatts - 1) k
 WHERE i.indrelid = ANY ($tree) AND (i.indisunique OR i.indisexclusion) ORDER BY i.indexrelid, k;
 SELECT bool_or(relpersistence <> 'p' OR relkind = 'f'), bool_or(relhastriggers OR relhasrules),
@@ -35,9 +35,10 @@ SELECT bool_or(relpersistence <> 'p' OR relkind = 'f'), bool_or(relhastriggers O
 FROM pg_class WHERE oid = ANY ($tree);
 SELECT bool_or(NOT g.tgisinternal), bool_or(k.conrelid = g.tgrelid), bool_or(k.confrelid = g.tgrelid)
 FROM pg_trigger g LEFT JOIN pg_constraint k ON k.oid = g.tgconstraint AND k.contype = 'f' WHERE g.tgrelid = ANY ($tree);
-SELECT DISTINCT CASE a.attgenerated WHEN '' THEN a.attname END FROM pg_index i JOIN pg_attribute a ON a.attrelid = i.indrelid
-WHERE i.indrelid = ANY ($tree) AND (i.indisunique OR i.indisexclusion) AND a.attnum > 0
-	AND (a.attnum = ANY (i.indkey) OR concat(i.indexprs, i.indpred) ~ (':varattno (0|' || a.attnum || ') '))`
+SELECT DISTINCT unnest(ARRAY(SELECT CASE a.attgenerated WHEN '' THEN a.attname END FROM pg_attribute a
+	WHERE a.attrelid = i.indrelid AND a.attnum > 0 AND (a.attnum = ANY (i.indkey)
+		OR (num_nonnulls(i.indexprs, i.indpred) > 0 AND concat(i.indexprs, i.indpred) ~ (':varattno (0|' || a.attnum || ') ')))))
+FROM pg_index i WHERE i.indrelid = ANY ($tree) AND (i.indisunique OR i.indisexclusion)`
 
 // detail is the [sqlsink.Stored.Detail] of a table.
 type detail struct {

@@ -7,7 +7,11 @@ import "forebay/sinks/sqlsink"
 const attributesSQL = `(SELECT format('%s.%I', collnamespace::regnamespace, collname) FROM pg_collation
 		WHERE oid = a.attcollation AND oid <> t.typcollation),
 	CASE WHEN a.attstorage <> t.typstorage THEN CASE a.attstorage WHEN 'p' THEN 'PLAIN' WHEN 'e' THEN 'EXTERNAL' WHEN 'm' THEN 'MAIN' ELSE 'EXTENDED' END END,
-	CASE WHEN t.typlen = -1 THEN CASE to_jsonb(a) ->> 'attcompression' WHEN 'p' THEN 'pglz' WHEN 'l' THEN 'lz4' END END`
+	CASE ` + compressionSQL + ` WHEN 'p' THEN 'pglz' WHEN 'l' THEN 'lz4' END`
+
+// compressionSQL is a.attcompression. Before version 14 there is no such column, and the name then
+// refers to the outer subquery.
+const compressionSQL = `(SELECT (SELECT attcompression FROM (SELECT a.*) own) FROM (SELECT NULL::"char" AS attcompression) missing)`
 
 // attributes are the properties of a column that a new type resets. Each is "" if it has its default.
 // The server keeps all others, such as the comment, the default and NOT NULL.
