@@ -137,17 +137,19 @@ func (v *Value) toJSON(r *Rules) error {
 // AppendQuoted appends valid UTF-8 as a string of JSON.
 func AppendQuoted(dst, text []byte) []byte {
 	dst = append(dst, '"')
-	for _, c := range text {
-		switch {
-		case c == '"' || c == '\\':
-			dst = append(dst, '\\', c)
-		case c < ' ':
+	plainFrom := 0
+	for i, c := range text {
+		if c >= ' ' && c != '"' && c != '\\' {
+			continue
+		}
+		dst, plainFrom = append(dst, text[plainFrom:i]...), i+1
+		if c < ' ' {
 			dst = hex.AppendEncode(append(dst, `\u00`...), []byte{c})
-		default:
-			dst = append(dst, c)
+		} else {
+			dst = append(dst, '\\', c)
 		}
 	}
-	return append(dst, '"')
+	return append(append(dst, text[plainFrom:]...), '"')
 }
 
 // ParseUUID reads 32 hexadecimal digits, with the usual four hyphens or with none.

@@ -7,20 +7,20 @@ import (
 )
 
 // connectAvro implements [envelope.Reader.Avro].
-func (r *evaluation) connectAvro(dst, data []byte, isKey bool) ([]byte, *envelope.Schema, error) {
+func (r *evaluation) connectAvro(into *envelope.Avro, data []byte, isKey bool) (*envelope.Schema, error) {
 	f, isFramed, err := r.frameOf(data, isKey)
 	switch {
 	case err != nil || !isFramed:
-		return dst, nil, err
+		return nil, err
 	case !r.schemas.HasRegistry():
-		return dst, nil, errors.New("the value is not JSON, and has a schema ID like an Avro record: add [registries.NAME] with the urls of the schema registry")
+		return nil, errors.New("the value is not JSON, and has a schema ID like an Avro record: add [registries.NAME] with the urls of the schema registry")
 	}
 	schema, err := r.recentSchema(f.ref, isKey)
 	if err == nil {
 		err = r.checkHidden(schema, f.payload, isKey)
 	}
 	if err != nil {
-		return dst, nil, err
+		return nil, err
 	}
-	return schema.AppendConnect(dst, f.payload)
+	return envelope.ReadAvro(schema, into, f.payload)
 }

@@ -147,12 +147,14 @@ func (r *avroReader) counted() (string, error) {
 }
 
 func (r *avroReader) fixedWidth(kind string) (any, error) {
-	size := 1
+	var size int
 	switch kind {
 	case "float":
 		size = 4
 	case "double":
 		size = 8
+	default:
+		return r.boolean()
 	}
 	raw, err := r.take(size)
 	switch {
@@ -160,12 +162,16 @@ func (r *avroReader) fixedWidth(kind string) (any, error) {
 		return nil, err
 	case size == 4:
 		return widen(math.Float32frombits(binary.LittleEndian.Uint32([]byte(raw)))), nil
-	case size == 8:
-		return math.Float64frombits(binary.LittleEndian.Uint64([]byte(raw))), nil
-	case raw[0] > 1:
-		return nil, errors.New("a boolean is neither 0 nor 1")
 	}
-	return raw[0] == 1, nil
+	return math.Float64frombits(binary.LittleEndian.Uint64([]byte(raw))), nil
+}
+
+func (r *avroReader) boolean() (bool, error) {
+	raw, err := r.take(1)
+	if err == nil && raw[0] > 1 {
+		err = errors.New("a boolean is neither 0 nor 1")
+	}
+	return err == nil && raw[0] == 1, err
 }
 
 func (r *avroReader) binary(t *avroType) (_ any, err error) {

@@ -142,7 +142,11 @@ func (w *avroWriter) scalar(t *avroType, v *typed.Value) (err error) {
 		if raw, err = w.take(8); err == nil {
 			v.Class, v.Float = typed.Float, math.Float64frombits(binary.LittleEndian.Uint64(bytesOf(raw)))
 		}
-	case "boolean", "float":
+	case "boolean":
+		var is bool
+		is, err = w.boolean()
+		*v = typed.OfBool(is)
+	case "float":
 		x, err := w.fixedWidth(t.kind)
 		*v, _ = typed.Of(x)
 		return err

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"forebay/internal/typed"
+	"forebay/internal/typed/jsonscan"
 	"forebay/sinks/internal/dialect"
 	"forebay/sinks/internal/envelope"
 )
@@ -15,9 +16,30 @@ import (
 const maxConnectTypes = 50_000
 
 // AppendConnect appends Avro as the JSON that Kafka Connect would have written for it, and returns
-// Connect's schema of that. It is for package mapping. An error is the reason to refuse the
+// Connect's schema of that. It is for Forebay's own use. An error is the reason to refuse the
 // record. A union of several types needs the result of [Schema.As] for unions = "connect".
 func (s *Schema) AppendConnect(dst []byte, payload string) ([]byte, *envelope.Schema, error) {
+	return s.readConnect(dst, payload, func(w *avroWriter, root *avroType) error { return w.write(root, 0) })
+}
+
+func init() { envelope.ReadAvro = readConnectFields }
+
+func readConnectFields(s envelope.AvroSchema, into *envelope.Avro, payload string) (schema *envelope.Schema, err error) {
+	into.JSON, schema, err = s.(*Schema).readConnect(into.JSON, payload, func(w *avroWriter, root *avroType) error {
+		t, err := w.choose(root)
+		if err != nil {
+			return err
+		}
+		if into.IsStruct = t.isStruct(); !into.IsStruct {
+			return w.write(t, 0)
+		}
+		into.Fields, err = w.connectFields(into, into.Fields, t, 0)
+		return err
+	})
+	return schema, err
+}
+
+func (s *Schema) readConnect(dst []byte, payload string, read func(*avroWriter, *avroType) error) ([]byte, *envelope.Schema, error) {
 	c, ok := s.codec.(*avroCodec)
 	if !ok {
 		return dst, nil, fmt.Errorf(`schema ID %v is %v, but unwrap supports only Avro and JSON: use fields = "registry" for flat records`, s.ref(), s.Format)
@@ -30,13 +52,59 @@ func (s *Schema) AppendConnect(dst []byte, payload string) ([]byte, *envelope.Sc
 		return envelope.AppendJSON(dst, &typed.Value{Class: typed.Bytes, Bytes: []byte(payload)}), schema, nil
 	}
 	w := avroWriter{avroReader: avroReader{data: payload}, out: dst}
-	if err = w.write(c.root, 0); err == nil && w.data != "" {
+	if err = read(&w, c.root); err == nil && w.data != "" {
 		err = fmt.Errorf("%d unexpected trailing bytes", len(w.data))
 	}
 	if err != nil {
 		return dst, nil, s.misfit(err)
 	}
 	return w.out, schema, nil
+}
+
+func (t *avroType) isStruct() bool { return t.kind == "record" && t.isNested() }
+
+// connectFields appends the members of a record to dst.
+func (w *avroWriter) connectFields(into *envelope.Avro, dst []typed.Field, record *avroType, depth int) ([]typed.Field, error) {
+	for i, name := range record.names {
+		dst = append(dst, typed.Field{Name: bytesOf(name)})
+		v := &dst[len(dst)-1].Value
+		t, err := w.choose(record.parts[i])
+		switch {
+		case err != nil:
+		case depth == 0 && t.isStruct() && into.Open != "" && name == into.Open:
+			*v = typed.Value{Class: typed.JSON, Checked: true, Bytes: bytesOf("{}")}
+			into.IsOpened = true
+			into.Opened, err = w.connectFields(into, into.Opened, t, 1)
+		default:
+			err = w.connectValue(into.Scanner, t, v, depth+1)
+		}
+		if err != nil {
+			return dst, inField(name, err)
+		}
+	}
+	return dst, nil
+}
+
+// connectValue reads a value as scanner would read it from Connect's JSON.
+func (w *avroWriter) connectValue(scanner *jsonscan.Scanner, t *avroType, v *typed.Value, depth int) error {
+	if err := w.read(t, v, depth); err != nil {
+		return err
+	}
+	switch v.Class {
+	case typed.Null, typed.Bool, typed.Int, typed.JSON:
+		return nil
+	case typed.Text:
+		if v.Checked {
+			return nil
+		}
+	}
+	start := len(w.out)
+	if w.out = envelope.AppendJSON(w.out, v); len(w.out) > envelope.MaxGrowth {
+		return envelope.ErrTooLarge
+	}
+	scanned, err := scanner.Value(w.out[start:len(w.out):len(w.out)])
+	*v = scanned
+	return err
 }
 
 func (c *avroCodec) connectSchema(types dialect.Types) (*envelope.Schema, error) {

@@ -58,15 +58,15 @@ type Reader struct {
 	Types dialect.Types
 	// KeyOverrides is true if a field of the key replaces the same field of the row.
 	KeyOverrides bool
-	// Avro appends a key or value to dst as Connect's JSON. The schema is nil if the data is not
-	// in a registry's format.
-	Avro func(dst, data []byte, isKey bool) ([]byte, *Schema, error)
+	// Avro decodes a key or value. The schema is nil if the data is not in a registry's format.
+	Avro func(into *Avro, data []byte, isKey bool) (*Schema, error)
 	// Decode reads the keys and values of a format that has no envelope. If it is set, Debezium,
 	// Flattened and Avro are not.
 	Decode func(dst []typed.Field, data []byte, isKey bool) (Decoded, error)
 
 	decoder
 	schemas         cache
+	avro            Avro
 	outer, row, key []typed.Field
 }
 
@@ -83,7 +83,7 @@ var (
 // or Decode.
 func (r *Reader) Read(key, value []byte) (e Event, err error) {
 	if cap(r.outer)+cap(r.row)+cap(r.key)+cap(r.members)+cap(r.elements) > keepFields || cap(r.made)+cap(r.doc) > keepBytes {
-		r.decoder, r.outer, r.row, r.key = decoder{}, nil, nil, nil
+		r.decoder, r.avro, r.outer, r.row, r.key = decoder{}, Avro{}, nil, nil, nil
 	}
 	r.reset()
 	r.keepsBare = r.Types != dialect.AllTypes
@@ -178,7 +178,7 @@ func (r *Reader) readValue(e *Event, value []byte) error {
 		e.Tombstone = p.null
 		return err
 	case r.Debezium:
-		return r.readChange(e, p.schema)
+		return r.readChange(e, p)
 	case !p.wrapped && !r.Flattened:
 		return errNoConnect
 	case Find(r.outer, "op") != nil && Find(r.outer, "after") != nil && Find(r.outer, "source") != nil:
@@ -193,7 +193,8 @@ func (r *Reader) readValue(e *Event, value []byte) error {
 	return r.fields(p.schema, e.Row)
 }
 
-func (r *Reader) readChange(e *Event, schema *Schema) (err error) {
+func (r *Reader) readChange(e *Event, p payload) (err error) {
+	schema := p.schema
 	op := Find(r.outer, "op")
 	if op == nil || op.Class != typed.Text {
 		return errNoChange
@@ -204,7 +205,7 @@ func (r *Reader) readChange(e *Event, schema *Schema) (err error) {
 	if source := Find(r.outer, "source"); source != nil && isObject(&source.Value) {
 		e.Source = source.Bytes
 	}
-	side := "after"
+	side := afterMember
 	switch e.Op {
 	case OpTruncate, OpMessage:
 		return nil
@@ -228,8 +229,10 @@ func (r *Reader) readChange(e *Event, schema *Schema) (err error) {
 			return inField(side, errNotInSchema)
 		}
 	}
-	if r.row, err = r.scanner.Object(r.row[:0], row.Bytes); err != nil {
-		return err
+	if isRowDecoded := p.hasAfter && side == afterMember; !isRowDecoded {
+		if r.row, err = r.scanner.Object(r.row[:0], row.Bytes); err != nil {
+			return err
+		}
 	}
 	e.Row = r.row
 	e.rowSchema = schema
@@ -249,6 +252,8 @@ func parseOp(text []byte) (sinks.Op, error) {
 type payload struct {
 	schema              *Schema
 	wrapped, avro, null bool
+	// hasAfter is true if Reader.row already has the fields of the member "after".
+	hasAfter bool
 	// plain is a wrapped payload that is no struct.
 	plain typed.Value
 }
@@ -256,16 +261,7 @@ type payload struct {
 // open fills dst with the fields of the payload, as they are written.
 func (r *Reader) open(dst *[]typed.Field, data []byte, isKey bool) (p payload, err error) {
 	if r.Avro != nil {
-		made, schema, err := r.Avro(r.made, data, isKey)
-		p.avro = schema != nil || err != nil
-		if err != nil {
-			return p, err
-		} else if p.avro {
-			p.schema, p.wrapped = schema, true
-			doc := r.keep(made)
-			if p.null, err = r.object(dst, doc); err != nil {
-				p.plain, _ = r.scanner.Value(doc)
-			}
+		if p, err = r.openAvro(dst, data, isKey); p.avro {
 			return p, err
 		}
 	}
