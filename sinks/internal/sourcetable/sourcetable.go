@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 
 	"forebay/sinks"
@@ -35,7 +34,13 @@ type source struct {
 	// name consists of the connector's topic prefix, the database, the schema and the table.
 	name string
 	// members has the JSON text of each of those parts, as it appears in a source block.
-	members [][]byte
+	members []member
+}
+
+type member struct {
+	text []byte
+	// at is the position of the text in the last block. Most blocks have it in the same place.
+	at int
 }
 
 // parse returns a source without a name if the block names no table.
@@ -50,7 +55,7 @@ func parse(block []byte) (s source) {
 		var part string
 		if json.Unmarshal(text, &part) == nil && part != "" {
 			parts = append(parts, part)
-			s.members = append(s.members, fmt.Appendf(nil, "%q:%s", keys[i], text))
+			s.members = append(s.members, member{text: fmt.Appendf(nil, "%q:%s", keys[i], text)})
 		} else if keys[i] == "table" {
 			return source{}
 		}
@@ -61,7 +66,18 @@ func parse(block []byte) (s source) {
 
 // matches is much faster than parse, but does not recognize a block that is formatted with spaces.
 func (s *source) matches(block []byte) bool {
-	return !slices.ContainsFunc(s.members, func(member []byte) bool { return !bytes.Contains(block, member) })
+	for i := range s.members {
+		m := &s.members[i]
+		if m.at < len(block) && bytes.HasPrefix(block[m.at:], m.text) {
+			continue
+		}
+		at := bytes.Index(block, m.text)
+		if at < 0 {
+			return false
+		}
+		m.at = at
+	}
+	return true
 }
 
 // maxTables bounds the tables that a Collector remembers, because records can choose tables.
