@@ -30,6 +30,7 @@ func (p *pass) flush(ctx context.Context) error {
 			return w.WriteChunk(ctx, tx, c)
 		})
 	}()
+	p.filling.Reset() // only now, so that the database does not wait for it
 	return nil
 }
 
@@ -69,6 +70,5 @@ func (p *pass) wait() error {
 			return err
 		}
 	}
-	p.writing.Reset()
 	return nil
 }
