@@ -30,7 +30,7 @@ type dialect struct {
 func (*dialect) Traits() sqlsink.Traits {
 	return sqlsink.Traits{
 		Where: "MySQL", Elsewhere: "table or database", Server: true, Applied: "had", FloatJSON: true,
-		AllClasses: true, PartialUpdates: true, SoftDeletes: true, ChunkRows: 8 << 10, ChunkBytes: statementBytes * 3 / 4,
+		AllClasses: true, PartialUpdates: true, SoftDeletes: true, ChunkRows: 8 << 10, ChunkBytes: 2 * statementBytes,
 
 		SystemColumns: []string{"db_row_id", "db_trx_id", "db_roll_ptr", "fts_doc_id"},
 		MaxColumns:    190, // a row of InnoDB has 8,126 bytes, and a LONGTEXT may take 41

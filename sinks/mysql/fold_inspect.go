@@ -38,14 +38,19 @@ func (c *conn) inspect(ctx context.Context, stored *sqlsink.Stored) (sensitivity
 	if err != nil || len(made) == 0 || readsRows.MatchString(made[0][1]) {
 		return seesEachUpdate, unlessRefused(err)
 	}
-	grants, err := c.Query(ctx, "SHOW GRANTS")
-	if err != nil || !showsTriggers(slices.Concat(grants...), c.database, stored.Name) {
-		return seesEachUpdate, unlessRefused(err)
+	if sees, err := seesTriggers(ctx, c, stored); !sees {
+		return seesEachUpdate, err
 	}
 	if strings.Contains(made[0][1], " ON UPDATE ") {
 		return seesAnyChange, nil
 	}
 	return seesResult, nil
+}
+
+// seesTriggers reports whether Describe would have found the triggers of a table.
+func seesTriggers(ctx context.Context, c *conn, stored *sqlsink.Stored) (bool, error) {
+	grants, err := c.Query(ctx, "SHOW GRANTS")
+	return err == nil && showsTriggers(slices.Concat(grants...), c.database, stored.Name), unlessRefused(err)
 }
 
 var triggerPrivilege = regexp.MustCompile(`^(GRANT|REVOKE) (?:.*, )?(?:TRIGGER|ALL PRIVILEGES)(?:, .*)? ON (.*) (?:TO|FROM) `)

@@ -34,6 +34,8 @@ type statements struct {
 	offset time.Duration
 	// sensitivity is known once a fold has needed it.
 	sensitivity sensitivity
+	// seesTriggers is nil until AreKeysIndependent has asked the server.
+	seesTriggers *bool
 }
 
 // Prepare implements [sqlsink.Tx].

@@ -20,6 +20,7 @@ func applicationTables(t *testing.T, f *sqltest.Flavor) {
 	t.Run("Writes", func(t *testing.T) { sqltest.Writes(t, d) })
 	t.Run("Model", f.Model(false).Run)
 	t.Run("Folds", func(t *testing.T) { folds(t, f) })
+	t.Run("Regrouping", func(t *testing.T) { regrouping(t, f) })
 	t.Run("WriteLock", func(t *testing.T) { describesBeforeTheLock(t, f.New(t)) })
 	t.Run("Definition", func(t *testing.T) { cachedDefinition(t, f.New(t)) })
 	t.Run("ChangeEvents", func(t *testing.T) { changeEvents(t, d) })

@@ -99,6 +99,25 @@ func (c *conn) Write(ctx context.Context, t *sqlsink.Table, rows []*sqlsink.Row,
 	return n, nameOverflow(t, err)
 }
 
+// AreKeysIndependent lets the sink regroup rows, so that a few statements replace one for each delete.
+// Rows of different keys can affect each other through a trigger, a foreign key, another unique index or
+// a counter.
+func (c *conn) AreKeysIndependent(ctx context.Context, t *sqlsink.Table) (bool, error) {
+	s := t.Prepared.(*statements)
+	countsRows := detailOf(t.Stored).serial != "" && (s.serial < 0 || !t.Columns[s.serial].Key)
+	if t.Stored.Triggers || len(s.others) > 0 || countsRows {
+		return false, nil
+	}
+	if s.seesTriggers == nil {
+		sees, err := seesTriggers(ctx, c, t.Stored)
+		if err != nil {
+			return false, err
+		}
+		s.seesTriggers = &sees
+	}
+	return *s.seesTriggers, nil
+}
+
 // unchangedIn returns the first column whose stored value a row keeps, or -1.
 func unchangedIn(row *sqlsink.Row) int {
 	for i := range row.Values {

@@ -23,6 +23,14 @@ type Pipeliner interface {
 	WriteAll(ctx context.Context, writes []TableWrite) error
 }
 
+// Regrouper is an optional interface of a [RowWriter] that needs a new statement wherever upserts and
+// deletes alternate. The sink reorders the rows of different keys for it, where that is safe.
+type Regrouper interface {
+	// AreKeysIndependent returns true only if the order in which rows of different keys are written
+	// to a prepared table has no effect.
+	AreKeysIndependent(ctx context.Context, t *Table) (bool, error)
+}
+
 // Command holds the arguments of [Querier.Exec].
 type Command struct {
 	Query string

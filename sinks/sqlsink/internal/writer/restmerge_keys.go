@@ -94,18 +94,20 @@ func (w keyedWrite) countDistinct(ctx context.Context, t *sqlmodel.Table, keys [
 
 // mayHaveEqualKeys reports whether differently spelled keys could belong to the same stored row.
 func mayHaveEqualKeys(rows []*sqlmodel.Row, keys []string) bool {
-	if !slices.ContainsFunc(keys, func(key string) bool { return key != keys[0] }) {
-		return false
-	}
+	return slices.ContainsFunc(keys, func(key string) bool { return key != keys[0] }) && !hasCanonicalKeys(rows)
+}
+
+// hasCanonicalKeys reports whether the rows of one table have equal keys only if they spell them alike.
+func hasCanonicalKeys(rows []*sqlmodel.Row) bool {
 	t := sqlmodel.InfoOf(rows[0]).Table
 	bytewise := !slices.ContainsFunc(t.Stored.Unique, func(x sqlmodel.Index) bool { return x.IsKeyOf(t) && !x.Bytewise })
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		if c.Key && slices.ContainsFunc(rows, func(r *sqlmodel.Row) bool { return !isCanonical(c.StoredType(), &r.Values[i], bytewise) }) {
-			return true
+			return false
 		}
 	}
-	return false
+	return true
 }
 
 // isCanonical reports whether v is in a canonical form for a column of type t. Two different
@@ -113,7 +115,9 @@ func mayHaveEqualKeys(rows []*sqlmodel.Row, keys []string) bool {
 func isCanonical(t *typed.Type, v *typed.Value, bytewise bool) bool {
 	switch v.Class {
 	case typed.Int, typed.Bool, typed.Bytes, typed.Date:
-		return v.Class == t.Class
+		// MySQL pads a short value of BINARY with zeros, and adds a century to a short YEAR.
+		isCompleted := (t.Base == "binary" && 8*len(v.Bytes) != t.Bits) || (t.Base == "year" && v.Int < 100)
+		return v.Class == t.Class && !isCompleted
 	case typed.Text:
 		if t.Base == "uuid" {
 			hasUsualDashes := len(v.Bytes) == 36 && bytes.Count(v.Bytes, []byte("-")) == 4

@@ -54,6 +54,9 @@ func (w *Writer) WriteChunk(ctx context.Context, tx sqlmodel.Tx, c *planning.Chu
 		}
 	}
 	for _, rows := range groups {
+		if err := regroup(ctx, tx, rows); err != nil {
+			return err
+		}
 		if err := w.WriteGroup(ctx, tx, rows); err != nil {
 			return err
 		}
