@@ -99,6 +99,19 @@ func (t *Transformer) memberAt(p *Place, position int, f *typed.Field) *Place {
 	return m
 }
 
+// untouchedEnd returns the end of the run of fields that begins at a position, and that consists of
+// scalars which an earlier object had at the same positions, and to which no rule applies.
+func (p *Place) untouchedEnd(fields []typed.Field, position int) int {
+	for ; position < len(fields) && position < len(p.recent); position++ {
+		m, f := p.recent[position], &fields[position]
+		mayBeFlattened := f.Class == typed.JSON || (f.IsNil() && f.Schema != nil)
+		if !m.isUntouched || mayBeFlattened || m.from != f.Schema || m.name != string(f.Name) {
+			break
+		}
+	}
+	return position
+}
+
 func (t *Transformer) remembers(name []byte) bool {
 	return t.places < maxPlaces && len(name) <= maxPlaceName
 }

@@ -100,15 +100,15 @@ type parent struct {
 // addFields appends to t.out.
 func (t *Transformer) addFields(at *Place, fields []typed.Field, within parent) error {
 	siblings := siblings{fields: fields}
-	for i := range fields {
-		f := &fields[i]
-		p := t.memberAt(at, i, f)
-		t.out = append(t.out, *f)
-		isScalar := f.Class != typed.JSON && !f.IsNil()
-		if isScalar && p.isUntouched && !within.isOpened { // the usual case
-			t.layout = append(t.layout, p)
-		} else if err := t.changeLast(p.among(siblings.has), within); err != nil {
-			return err
+	for i := 0; i < len(fields); {
+		if end := at.untouchedEnd(fields, i); end > i { // the usual case
+			t.addUntouched(fields[i:end], at.recent[i:end], within)
+			i = end
+		} else {
+			if err := t.addChanged(&fields[i], t.memberAt(at, i, &fields[i]).among(siblings.has), within); err != nil {
+				return err
+			}
+			i++
 		}
 		if len(t.out) > jsonscan.MaxMembers || len(t.made) > envelope.MaxGrowth {
 			return errTooLarge
@@ -117,15 +117,26 @@ func (t *Transformer) addFields(at *Place, fields []typed.Field, within parent) 
 	return nil
 }
 
-// changeLast applies the rules of a place to the last field of t.out.
-func (t *Transformer) changeLast(p *Place, within parent) (err error) {
-	last := len(t.out) - 1
-	f := &t.out[last]
-	drops := p.action == removed || (p.filters && !mayHaveMembers(&f.Value))
-	if drops && (!f.Key || !t.KeepsKey) {
-		t.out = t.out[:last]
+// addUntouched appends fields to t.out that at most receive the name of their parent.
+func (t *Transformer) addUntouched(fields []typed.Field, places []*Place, within parent) {
+	start := len(t.out)
+	t.out, t.layout = append(t.out, fields...), append(t.layout, places...)
+	if within.isOpened {
+		for i, p := range places {
+			t.rename(&t.out[start+i], p, within)
+		}
+	}
+}
+
+// addChanged appends to t.out what the rules of a place make of a field.
+func (t *Transformer) addChanged(from *typed.Field, p *Place, within parent) (err error) {
+	drops := p.action == removed || (p.filters && !mayHaveMembers(&from.Value))
+	if drops && (!from.Key || !t.KeepsKey) {
 		return nil
 	}
+	last := len(t.out)
+	t.out = append(t.out, *from)
+	f := &t.out[last]
 	t.rename(f, p, within)
 	switch {
 	case drops:
