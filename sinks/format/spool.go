@@ -130,7 +130,12 @@ func (s *spools) roll(open []*part) error {
 }
 
 // share is the size from which an open part's rows are sealed.
-func (s *files) share() int { return min(s.sealBytes, unsealedBytes/len(s.open)) }
+func (s *files) share() int {
+	if s.sealBytes*len(s.open) <= unsealedBytes { // a division for each record would be noticeable
+		return s.sealBytes
+	}
+	return unsealedBytes / len(s.open)
+}
 
 // openSpool is openPart in a table. Each share shrinks, so the parts give up their large buffers.
 func (s *files) openSpool(p *part) error {
