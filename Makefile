@@ -75,8 +75,9 @@
 #   make bench-size       Compare the size of Parquet files with pyarrow's. Takes two minutes.
 #                         Requires pip.
 #   make bench-jdbc       Deliver RECORDS=600000 records from Kafka to PostgreSQL, and compare with
-#                         Debezium's JDBC sink. ONLY=JDBC, JDBCAvro or JDBCUpserts selects one part.
-#                         Requires Java 25, Maven, PostgreSQL and .ci/install-registry.
+#                         Debezium's JDBC sink. ONLY=JDBC, JDBCAvro or JDBCUpserts selects one part, and
+#                         ONLY=Changes delivers change events to a distant PostgreSQL and MySQL.
+#                         Requires Java 25, Maven, those servers and .ci/install-registry.
 #   make bench-tables     Deliver 200 topics to 200 PostgreSQL tables, and compare with Debezium's JDBC
 #                         sink (ONLY=Tables, or Tables/many-sinks, Tables/one-sink or Tables/jdbc).
 #                         Also measures a backlog of 10,000 batches (ONLY=CatchUp), 300 Parquet sinks
@@ -408,7 +409,7 @@ bench-size: $(TOOLS)/python/pyarrow
 
 bench-jdbc:
 	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RELEASES='$(RELEASES)' FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^Test($(or $(ONLY),JDBC|JDBCAvro|JDBCUpserts))$$' ./bench/whole
+	  $(GO) test -count 1 -timeout 60m -v -run '^Test($(or $(ONLY),JDBC|JDBCAvro|JDBCUpserts|Changes))$$' ./bench/whole
 
 bench-tables: test-program
 	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_IDLE=$(IDLE) \

@@ -39,14 +39,16 @@
 // Each record contains its sequence number, so the files reveal how many records were lost or
 // duplicated.
 //
-// # Into PostgreSQL
+// # Into PostgreSQL and MySQL
 //
 // `make bench-jdbc` runs jdbc_test.go. Forebay and Debezium's JDBC sink take turns appending the
 // same records to identical tables with a primary key. Each program first copies some records to
 // warm up. The timed records then wait in an open Kafka transaction. The clock runs from the commit
 // of that transaction until the last row is written, so it covers Forebay's ingestion and log, but
 // neither startup nor the producer. Further tests do the same with Avro, and with change events.
-// Those contain no deletes, so that the peer can fill its batches.
+// Those contain no deletes, so that the peer can fill its batches. TestChanges sends the change events
+// to PostgreSQL and to MySQL, through a proxy that delays each round trip. In each round, a bare client
+// also writes the same rows, which it has encoded beforehand, to show the database's own limit.
 //
 // # Many tables and sinks
 //
