@@ -173,7 +173,7 @@ func (m *Matcher) sameShape(fields []Field) bool {
 	}
 	start := 0
 	for i, end := range m.ends {
-		if string(fields[i].Name) != string(m.names[start:end]) {
+		if !SameName(fields[i].Name, m.names[start:end]) {
 			return false
 		}
 		start = end

@@ -105,7 +105,7 @@ func (p *Place) untouchedEnd(fields []typed.Field, position int) int {
 	for ; position < len(fields) && position < len(p.recent); position++ {
 		m, f := p.recent[position], &fields[position]
 		mayBeFlattened := f.Class == typed.JSON || (f.IsNil() && f.Schema != nil)
-		if !m.isUntouched || mayBeFlattened || m.from != f.Schema || m.name != string(f.Name) {
+		if !m.isUntouched || mayBeFlattened || m.from != f.Schema || !typed.SameName(typed.OfText(m.name).Bytes, f.Name) {
 			break
 		}
 	}

@@ -80,7 +80,7 @@ func (p *Place) scan(scanner *jsonscan.Scanner) {
 	for i := range p.fields {
 		f := &p.fields[i]
 		var child *Place
-		if i < len(p.seen) && string(p.seen[i].name) == string(f.Name) {
+		if i < len(p.seen) && typed.SameName(p.seen[i].name, f.Name) {
 			child = p.seen[i].child
 		} else {
 			child = p.lookUp(i, f.Name)
