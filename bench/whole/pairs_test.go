@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"forebay/sinks/format/formattest"
 )
 
 // A pair is some work in a plain setting, and then in a demanding one.
@@ -53,6 +55,7 @@ func TestPairs(t *testing.T) {
 	var table strings.Builder
 	table.WriteString("| | version | plain: MiB/s | CPU s per GiB | demanding: MiB/s | CPU s per GiB | memory, MiB | CPU ratio |\n|---|---|---|---|---|---|---|---|\n")
 	defer func() { publish(t, "pairs", table.String()) }()
+	defer func() { table.WriteString(rawDiskCost(t)) }()
 	for _, p := range pairs(setting(t, "FOREBAY_BENCH_SCALE", 1)) {
 		if !only.MatchString(p.name) {
 			continue
@@ -65,6 +68,18 @@ func TestPairs(t *testing.T) {
 				p.name, builds[i].name, plainRate, plainCPU, rate, cpu, peak, cpu/plainCPU)
 		}
 	}
+}
+
+// rawDiskCost describes the least that each further file sink can cost.
+func rawDiskCost(t *testing.T) string {
+	t.Helper()
+	var cost formattest.Cost
+	var rate float64
+	var err error
+	dir := t.TempDir()
+	cost.Add(func() { rate, err = rawDisk(dir) })
+	must(t, err)
+	return fmt.Sprintf("\nThe raw disk rate is %.0f MiB/s, at %.1f CPU s per GiB.\n", rate, cost.Processor.Seconds()*(1<<30)/diskBytes)
 }
 
 // medians returns MiB per second, and CPU seconds per GiB with the start.
