@@ -36,7 +36,7 @@ func atDistance(t *testing.T, server string, delay time.Duration) string {
 // relay applies the whole delay to the responses, so that the kernel can forward the much larger
 // requests without copying them.
 func relay(ctx context.Context, client net.Conn, address string, delay time.Duration) {
-	defer client.Close()
+	defer func() { _ = client.Close() }()
 	server, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return
@@ -69,6 +69,6 @@ func relay(ctx context.Context, client net.Conn, address string, delay time.Dura
 		time.Sleep(time.Until(p.due))
 		_, _ = client.Write(p.data) // the other direction notices a closed connection
 	}
-	client.Close()
+	_ = client.Close()
 	copiers.Wait()
 }
