@@ -20,7 +20,10 @@ func openingAfterAProbe(t *testing.T, f *sqltest.Flavor) {
 	}
 	t.Run("Unchanged", func(t *testing.T) {
 		d := f.New(t)
-		sqltest.Play(t, sqltest.Open(t, probed(t, d, 1, 1), 1, 1), 1, "a b")
+		sink := probed(t, d, 1, 1)
+		// Only a full claim writes the owner's row.
+		d.Exec(t, "ALTER TABLE forebay_sinks ADD CHECK (false) NOT VALID")
+		sqltest.Play(t, sqltest.Open(t, sink, 1, 1), 1, "a b")
 		d.Expect(t, "SELECT count(*) FROM raw", "2")
 	})
 	t.Run("Fenced", func(t *testing.T) {
@@ -36,8 +39,25 @@ func openingAfterAProbe(t *testing.T, f *sqltest.Flavor) {
 		sqltest.Play(t, sqltest.Open(t, d.Sink(t, sqltest.Raw()), 1, 1), 1, "a b")
 		sink := probed(t, d, 2, 2)
 		d.Exec(t, "TRUNCATE raw, forebay_lanes, forebay_ledger")
-		if err := sink.Open(t.Context(), sqltest.Identity(2, 2)); err == nil {
-			t.Error("the sink has opened a database that has lost its batch")
+		err := sink.Open(t.Context(), sqltest.Identity(2, 2))
+		if _, lacks := errors.AsType[*sinks.LacksError](err); !lacks {
+			t.Errorf("the opening of a database that has lost its batch returned %v", err)
 		}
+	})
+	t.Run("Dropped", func(t *testing.T) {
+		d := f.New(t)
+		sqltest.Play(t, sqltest.Open(t, d.Sink(t, sqltest.Raw()), 1, 1), 1, "a b")
+		sink := probed(t, d, 2, 2)
+		d.Exec(t, "DROP TABLE raw")
+		err := <-sqltest.Start(t.Context(), sqltest.Open(t, sink, 2, 2), 2, 2, "c")
+		var reopening interface{ Reopens() bool }
+		if !errors.As(err, &reopening) {
+			t.Errorf("the delivery to a dropped table returned %v, which does not open the sink again", err)
+		}
+		sqltest.Must(t, sink.Close())
+		if err := sink.Open(t.Context(), sqltest.Identity(2, 2)); !errors.Is(err, sinks.ErrAbsent) {
+			t.Errorf("the next opening returned %v", err)
+		}
+		d.Expect(t, "SELECT (to_regclass('raw') IS NULL)::int", "1")
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"log/slog"
+	"strings"
 	"testing"
 
 	"forebay/internal/base/setting"
@@ -27,15 +28,21 @@ func rightsOf03(t *testing.T, d *sqltest.DB) {
 	sqltest.Must(t, err)
 	id := sqltest.Identity(2, 1)
 	id.Positions = "before 1"
+	sqltest.Must(t, sink.Open(sinks.AsProbe(t.Context()), id))
+	sqltest.Must(t, sink.Close())
+	log.Reset()
 	sqltest.Must(t, sink.Open(t.Context(), id))
 	sqltest.Deliver(t, sink, 2, 1, sqltest.Lines("a"))
 	sqltest.Must(t, sink.Close())
 	if marks, err := sink.(sinks.Adoptable).Marks(t.Context()); err != nil || marks[0] != (sinks.Mark{Term: 2, Next: 2}) {
 		t.Errorf("the marks are %+v (%v), want one without positions", marks, err)
 	}
-	var warning struct{ Statement string }
+	var warning struct{ Statement, Reason string }
 	for lines := json.NewDecoder(&log); warning.Statement == ""; {
 		sqltest.Must(t, lines.Decode(&warning))
+	}
+	if !strings.Contains(warning.Reason, "permission denied for schema") {
+		t.Errorf("the warning does not say why the table is missing: %s", warning.Reason)
 	}
 	d.Exec(t, warning.Statement, "GRANT SELECT, INSERT, UPDATE ON forebay_positions TO narrow")
 	id.Next.Seq, id.Positions = 2, "before 2"

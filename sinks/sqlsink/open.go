@@ -19,7 +19,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	id = *s.ledger.Identity()
 	claim := c.Run
 	if probe := s.probe; probe.covers(&id) {
-		claim = func(ctx context.Context, conn Conn) error { return c.Resume(ctx, conn, probe.found) }
+		claim = func(ctx context.Context, conn Conn) error { return c.Resume(ctx, conn, probe.claim) }
 	}
 	s.probe = nil
 	n, err := s.conns.startClaim(ctx, s.ledger, func(n *session) error {
@@ -41,7 +41,7 @@ func (s *Sink) Open(ctx context.Context, id sinks.Identity) error {
 	s.conns.release(n)
 	found := c.Result()
 	if sinks.IsProbe(ctx) && s.layout.Traits.Server && s.layout.Pattern == nil {
-		s.probe = &probedClaim{id: id, found: found, ended: time.Now()}
+		s.probe = &probedClaim{id: id, claim: c, ended: time.Now()}
 	}
 	s.fixed = found.Fixed
 	s.owned = found.Owned
@@ -63,7 +63,7 @@ const probeValidity = 30 * time.Second
 // the deliveries a moment later.
 type probedClaim struct {
 	id    sinks.Identity
-	found ledger.ClaimResult
+	claim *ledger.Claim
 	ended time.Time
 }
 

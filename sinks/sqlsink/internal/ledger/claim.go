@@ -88,10 +88,10 @@ func (c *Claim) Run(ctx context.Context, conn sqlmodel.Conn) error {
 	}
 }
 
-// Resume takes the place of Run if an earlier claim of the same term has just succeeded, with the given
-// result. It only checks and updates the lane's row, because the other steps would change nothing. If
-// that row is no longer as the earlier claim has left it, Resume calls Run.
-func (c *Claim) Resume(ctx context.Context, conn sqlmodel.Conn, earlier ClaimResult) error {
+// Resume takes the place of Run if an earlier claim of the same term has just succeeded. It only checks
+// and updates the lane's row, because the other steps would change nothing. If that row is no longer as
+// the earlier claim has left it, Resume calls Run.
+func (c *Claim) Resume(ctx context.Context, conn sqlmodel.Conn, earlier *Claim) error {
 	if err := conn.Begin(ctx); err != nil {
 		return err
 	}
@@ -101,10 +101,10 @@ func (c *Claim) Resume(ctx context.Context, conn sqlmodel.Conn, earlier ClaimRes
 		if sqlmodel.IsTransient(ctx, err) {
 			return err
 		}
-		if isUnchanged = err == nil && row.term == c.id.Term && row.firstMissing() >= earlier.FirstMissing; !isUnchanged {
+		if isUnchanged = err == nil && row.term == c.id.Term && row.firstMissing() >= earlier.row.firstMissing(); !isUnchanged {
 			return tx.Exec(ctx, `ROLLBACK`)
 		}
-		c.fixed = earlier.Fixed
+		c.fixed, c.positions.createErr = earlier.fixed, earlier.positions.createErr
 		if err := c.updateLane(ctx, tx, row); err != nil {
 			return err
 		}
