@@ -11,12 +11,22 @@ import (
 // Bind returns a table that is ready to accept rows. In a database file, Bind first creates or
 // alters the table if necessary. On a server, it returns [planning.ErrUndefined] instead.
 func Bind(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, name string, stored *sqlmodel.Stored) (*sqlmodel.Table, error) {
+	return bind(ctx, l, tx, name, stored, !l.Traits.Server)
+}
+
+// BindUnverified is Bind for a definition that may be outdated. It never alters the table, and returns
+// [planning.ErrUndefined] instead.
+func BindUnverified(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, name string, stored *sqlmodel.Stored) (*sqlmodel.Table, error) {
+	return bind(ctx, l, tx, name, stored, false)
+}
+
+func bind(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, name string, stored *sqlmodel.Stored, mayAlter bool) (*sqlmodel.Table, error) {
 	t, changes, err := planning.Plan(l, tx, name, stored)
 	if err != nil {
 		return nil, err
 	}
 	if len(changes) > 0 {
-		if l.Traits.Server {
+		if !mayAlter {
 			return nil, planning.ErrUndefined
 		}
 		if err := define(ctx, l, tx, name, stored); err != nil {
@@ -28,20 +38,6 @@ func Bind(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, name string, 
 		if t, _, err = planning.Plan(l, tx, name, stored); err != nil {
 			return nil, err
 		}
-	}
-	planning.MarkKept(l, t)
-	return t, tx.Prepare(ctx, t)
-}
-
-// BindUnverified is Bind for a definition that may be outdated. It never alters the table, and returns
-// [planning.ErrUndefined] instead.
-func BindUnverified(ctx context.Context, l *sqlmodel.Layout, tx sqlmodel.Tx, name string, stored *sqlmodel.Stored) (*sqlmodel.Table, error) {
-	t, changes, err := planning.Plan(l, tx, name, stored)
-	if err != nil {
-		return nil, err
-	}
-	if len(changes) > 0 {
-		return nil, planning.ErrUndefined
 	}
 	planning.MarkKept(l, t)
 	return t, tx.Prepare(ctx, t)
