@@ -34,16 +34,21 @@ func openingAfterAProbe(t *testing.T, f *sqltest.Flavor) {
 			t.Errorf("the opening of an old term returned %v", err)
 		}
 	})
-	t.Run("Restored", func(t *testing.T) {
-		d := f.New(t)
-		sqltest.Play(t, sqltest.Open(t, d.Sink(t, sqltest.Raw()), 1, 1), 1, "a b")
-		sink := probed(t, d, 2, 2)
-		d.Exec(t, "TRUNCATE raw, forebay_lanes, forebay_ledger")
-		err := sink.Open(t.Context(), sqltest.Identity(2, 2))
-		if _, lacks := errors.AsType[*sinks.LacksError](err); !lacks {
-			t.Errorf("the opening of a database that has lost its batch returned %v", err)
-		}
-	})
+	for name, restore := range map[string]string{
+		"RestoredWithoutTheLane":  "TRUNCATE raw, forebay_lanes, forebay_ledger",
+		"RestoredWithTheSameTerm": "TRUNCATE raw, forebay_ledger; UPDATE forebay_lanes SET next = 1, had = 0",
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := f.New(t)
+			sqltest.Play(t, sqltest.Open(t, d.Sink(t, sqltest.Raw()), 1, 1), 1, "a b")
+			sink := probed(t, d, 2, 2)
+			d.Exec(t, restore)
+			err := sink.Open(t.Context(), sqltest.Identity(2, 2))
+			if _, lacks := errors.AsType[*sinks.LacksError](err); !lacks {
+				t.Errorf("the opening of a database that has lost its batch returned %v", err)
+			}
+		})
+	}
 	t.Run("Dropped", func(t *testing.T) {
 		d := f.New(t)
 		sqltest.Play(t, sqltest.Open(t, d.Sink(t, sqltest.Raw()), 1, 1), 1, "a b")
