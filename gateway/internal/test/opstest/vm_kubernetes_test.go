@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -111,10 +112,12 @@ func (c vmCluster) theChartSurvivesFailures(t *testing.T) {
 	})
 	step(t, "rolling upgrade", func() {
 		notes := g.rollOut(upgradeRelease("forebay"))
-		for line := range strings.Lines(notes) {
-			if strings.HasPrefix(line, "  kubectl") {
-				g.run(line)
-			}
+		commands := regexp.MustCompile(`(?m)^  kubectl .*$`).FindAllString(notes, -1)
+		if len(commands) == 0 {
+			g.t.Errorf("the chart's notes have no command:\n%s", notes)
+		}
+		for _, command := range commands {
+			g.run(command)
 		}
 		g.posted.awaitFlow()
 		g.wantImage(newPackages(t).version)
