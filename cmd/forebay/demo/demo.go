@@ -181,7 +181,7 @@ func (c Config) watch(ctx context.Context, v *view, p *producer, f *fleet) error
 		if err := f.died(); err != nil {
 			return err
 		}
-		v.look(ctx, p, f)
+		v.look(ctx, p, f, gatherTime)
 	}
 }
 
@@ -203,10 +203,14 @@ func (c Config) drain(ctx context.Context, v *view, p *producer, f *fleet) error
 	look := time.NewTicker(100 * time.Millisecond)
 	defer look.Stop()
 	for {
-		if !c.Replay {
-			v.look(ctx, p, f)
+		arrived, gather := c.arrived(ctx, p, f), gatherTime
+		if arrived {
+			gather = 0 // no further batch will follow
 		}
-		if c.arrived(ctx, p, f) {
+		if !c.Replay {
+			v.look(ctx, p, f, gather)
+		}
+		if arrived {
 			return nil
 		}
 		if err := f.died(); err != nil {

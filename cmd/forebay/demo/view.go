@@ -29,8 +29,9 @@ func (v *view) say(format string, args ...any) {
 // gatherTime is how long the view waits for the other lanes' batches of the same moment.
 const gatherTime = time.Second
 
-// look shows each lane's newest batch that all sinks have, unless it was shown already.
-func (v *view) look(ctx context.Context, p *producer, f *fleet) {
+// look shows each lane's newest batch that all sinks have, unless it was shown already. If only some
+// lanes have such a batch, look leaves them to a later call until gather has passed.
+func (v *view) look(ctx context.Context, p *producer, f *fleet, gather time.Duration) {
 	status, err := f.status(ctx)
 	if err != nil {
 		return // killed, or not up yet
@@ -55,7 +56,7 @@ func (v *view) look(ctx context.Context, p *producer, f *fleet) {
 	if v.fresh.IsZero() {
 		v.fresh = time.Now()
 	}
-	if len(fresh) < len(status.Lanes) && time.Since(v.fresh) < gatherTime {
+	if len(fresh) < len(status.Lanes) && time.Since(v.fresh) < gather {
 		return
 	}
 	v.fresh = time.Time{}

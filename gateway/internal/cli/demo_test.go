@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -25,6 +26,7 @@ func TestDemoCrash(t *testing.T) {
 		args   []string
 		said   map[string]int
 		config string
+		lanes  int
 	}{
 		"a node by itself": {
 			[]string{"--crashes", "3", "--for", "6s"},
@@ -32,7 +34,7 @@ func TestDemoCrash(t *testing.T) {
 				`(?m)^ *\d+\.\ds  kill -9: killed the gateway`:                          3,
 				`(?m)restarted the gateway: ready after .*, and resuming from its log$`: 3,
 			},
-			"forebay.toml",
+			"forebay.toml", 1,
 		},
 		"a cluster": {
 			[]string{"--crashes", "2", "--for", "6s", "--nodes", "3"},
@@ -40,7 +42,7 @@ func TestDemoCrash(t *testing.T) {
 				`(?m)^ *\d+\.\ds  kill -9: killed n[12], which led `:                      2,
 				`(?m)restarted n[12]: voting in every lane again .* after it was killed$`: 2,
 			},
-			"n2/forebay.toml",
+			"n2/forebay.toml", 3,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -54,8 +56,11 @@ func TestDemoCrash(t *testing.T) {
 					t.Errorf("%q is there %d times, want %d", pattern, got, times)
 				}
 			}
-			if !regexp.MustCompile(`batch \d-\d{20}: \d+ records, delivered to both sinks .* after it was cut`).MatchString(text) {
-				t.Error("no batch is shown")
+			for lane := range c.lanes {
+				batch := fmt.Sprintf(`batch %d-\d{20}: \d+ records, delivered to both sinks .* after it was cut`, lane)
+				if !regexp.MustCompile(batch).MatchString(text) {
+					t.Errorf("no batch of lane %d is shown", lane)
+				}
 			}
 			// Other commands must understand the directory that the demo leaves.
 			verify := exec.CommandContext(t.Context(), program, "wal", "verify", "-c", filepath.Join(dir, c.config))
