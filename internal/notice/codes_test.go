@@ -3,6 +3,7 @@ package notice_test
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -34,5 +35,34 @@ func TestTheManualListsEveryCodeInOrder(t *testing.T) {
 	}
 	if diff := cmp.Diff(defined, listed); diff != "" {
 		t.Errorf("codes.go (-) and the manual (+) differ:\n%s", diff)
+	}
+}
+
+// A new warning about a destination must either raise the alert ForebayDataAtRisk, or be listed here.
+func TestWarningsAboutWrongDataRaiseAnAlert(t *testing.T) {
+	withoutAlert := []notice.Code{
+		// These describe a setup, and do not show that anything has gone wrong.
+		notice.UnknownColumn, notice.TimeZone, notice.HistoryIncomplete, notice.DuplicatesPossible, notice.ViewUnchecked,
+		notice.PipelineRepeats, notice.TopicSettings, notice.SettingIgnored, notice.SinkDestination,
+		// The values are stored, although in another place or type.
+		notice.ValuesDiverted, notice.MixedTypes, notice.PartitionOverflow, notice.UnreadableOutput,
+		// These concern speed and upkeep. Other alerts fire if a sink fails or parks records as a result.
+		notice.AlterBlocked, notice.AlterFailed, notice.TableRewrite, notice.ServerLimits, notice.MaintenanceFailing,
+		notice.MetadataGrowth, notice.TooManyFiles, notice.SlowLookups, notice.WaitingForMemory, notice.GatherUnavailable,
+		notice.WarningsUnsaved,
+	}
+	rules, err := os.ReadFile("../../ops/prometheus/alerts.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rule, _ := strings.Cut(string(rules), "alert: ForebayDataAtRisk")
+	_, rule, _ = strings.Cut(rule, `code=~"`)
+	rule, _, _ = strings.Cut(rule, `"`)
+	alerting := strings.Split(rule, "|")
+	for _, code := range notice.Codes() {
+		alerts, exempt := slices.Contains(alerting, string(code)), slices.Contains(withoutAlert, code)
+		if code.Kind() == notice.SinkDestination.Kind() && alerts == exempt {
+			t.Errorf("%s must be either in the rule or in the list of this test", code)
+		}
 	}
 }

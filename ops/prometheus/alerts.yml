@@ -207,7 +207,7 @@ groups:
         expr: |
           max by (job, subject) (forebay_problems{
             acknowledged="false",
-            code=~"sinkRefusing|sinkParked|sinkSkipped|sinkDeletesMissed|sinkUnit|sinkQuotedJSON|tableLost|tableMismatch|keyTooShort|keyMismatch|keySpelling|duplicateKeys|staleRows|unstoredField|unknownField|fieldSpellings|columnsReset|valuesRounded|undecodedEvents"
+            code=~"sinkRefusing|sinkParked|sinkSkipped|sinkDeletesMissed|sinkUnit|sinkQuotedJSON|tableLost|tableMismatch|keyTooShort|keyMismatch|keySpelling|duplicateKeys|staleRows|unstoredField|unknownField|fieldSpellings|columnsReset|valuesRounded|undecodedEvents|keyRuleChanged|hiddenValueStored|maskUnfit|truncateRefused|tablesMerged|constraintsActive|uniqueIndex|rowSecurity|keyCollation|unloggedCascades|partitionsOverlap|replicaIdentity|columnLeftEvents|versionMissing|columnType|columnPrecision|columnTooNarrow|eventsWithoutSchema|ambiguousNumbers|ambiguousUnion|schemaHistory|doubtfulRename|encryptedFields|deleteNotFound|topicRetention"
           })
         for: 15m
         labels: { severity: warning }
