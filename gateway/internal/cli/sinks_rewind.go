@@ -27,7 +27,7 @@ type rewindFlags struct {
 
 func (f *rewindFlags) register(p *program, c *cobra.Command) {
 	f.remote.register(p, c)
-	c.Flags().BoolVar(&f.order.DryRun, "dry-run", false, "show what would be redelivered, without changing anything")
+	c.Flags().BoolVar(&f.order.DryRun, "dry-run", false, "show what would be redelivered; with --apply, this can rehearse the repair, which locks rows and advances sequences")
 	c.Flags().BoolVar(&f.apply, "apply", false, "perform the whole repair of an SQL table or Iceberg upsert: test the mapping, rewind, delete and resume")
 	c.Flags().StringSliceVar(&f.order.Topics, "topic", nil, "redeliver only this `TOPIC`, and leave the rows of the others unchanged; can be repeated")
 	c.Flags().BoolVar(&f.all, "all", false, "print every partition, warning and SQL statement, even on a terminal")
