@@ -47,12 +47,14 @@ func TestLakeBackfillsEachOtherKind(t *testing.T) {
 	b.finish("mysql-rows", "hdfs", "gcs", "azure")
 }
 
+// ClickHouse and the second Forebay store no positions, and are detached after half a delivery. They may
+// repeat only the records of that delivery, and `sinks detach` must warn of it.
 func TestBulkBackfills(t *testing.T) {
 	sharedKafka(t)
 	table, second := clickHouseStore(t, testserver.ChDB(t), "views"), secondForebay(t)
 	b := newBackfilling(t, openSearchStore(t, testserver.OpenSearch(t), "views"), table, second)
-	b.throughAnOutage(b.killBetweenDeliveries, table, second)
-	b.finish("opensearch", "opensearch-last", "clickhouse")
+	b.throughAnOutage(b.killAfterHalfADelivery, table, second)
+	b.finish("files", "opensearch", "opensearch-last", "clickhouse")
 }
 
 const (
@@ -70,6 +72,8 @@ type backfilling struct {
 	random       *rand.Rand
 	stores, live []store
 	names        []string // of the sinks of stores
+	// unconfirmed has, by store, the records that it received without its sink learning of it.
+	unconfirmed map[string]ledger
 }
 
 var sinkHeading = regexp.MustCompile(`(?m)^\[sinks\.([\w-]+)\]$`)
@@ -134,14 +138,17 @@ func (b *backfilling) configure(maxRate int) {
 }
 
 // insist repeats a command that a change of leaders may defeat.
-func (b *backfilling) insist(args ...string) {
+func (b *backfilling) insist(args ...string) (output string) {
 	b.t.Helper()
 	await.Success(b.t, strings.Join(args, " "), func() error {
-		if out, said, code := b.g.command(args...); code != 0 {
+		out, said, code := b.g.command(args...)
+		output += out + said
+		if code != 0 {
 			return fmt.Errorf("exit code %d\n%s%s", code, out, said)
 		}
 		return nil
 	})
+	return output
 }
 
 func (b *backfilling) awaitLanes(what string, ok func(api.Lane) bool) {
@@ -233,7 +240,10 @@ func (b *backfilling) catchUp() {
 func (b *backfilling) detach() {
 	b.t.Helper()
 	for _, name := range b.names {
-		b.insist("sinks", "detach", name)
+		output := strings.Join(strings.Fields(b.insist("sinks", "detach", name)), " ")
+		if b.unconfirmed[name] != nil && !strings.Contains(output, "partially failed delivery may be duplicated") {
+			b.t.Errorf("detaching %s does not warn of duplicates: %s", name, output)
+		}
 	}
 	b.writeBacklog()
 }
@@ -284,25 +294,43 @@ func (b *backfilling) killDuringDelivery(stores []store) {
 	}
 }
 
-// killBetweenDeliveries is for destinations that store no positions. If such a sink is detached after
-// half a delivery, the backfill repeats those records in other batches, as `sinks detach` warns.
-// The load then resumes, so the sinks are failing when they are detached.
-func (b *backfilling) killBetweenDeliveries(stores []store) {
+// killAfterHalfADelivery kills each store once it has records for which its sink has received no
+// response. The load then resumes, so the sinks are failing when they are detached.
+func (b *backfilling) killAfterHalfADelivery(stores []store) {
 	b.t.Helper()
 	b.stopLoad()
 	b.expected.update()
 	b.complete(await.Patience)
 	b.sinksGoOn()
+	confirmed := b.sorted()
 	for _, st := range stores {
+		st.loseResponses()
+	}
+	b.p.send(b.t.Context(), 300, pageView) // each lane needs several requests
+	b.unconfirmed = map[string]ledger{}
+	for _, st := range stores {
+		// A sink sends its next request only after a response, so each lane adds one request's records.
+		await.That(b.t, st.name+" to receive a request of each lane", func() bool {
+			b.unconfirmed[st.name] = st.read().without(confirmed)
+			return b.lanesOf(b.unconfirmed[st.name]) == b.lanesOf(b.p.acked.without(confirmed))
+		}, b.g.show)
 		st.kill()
 	}
 	b.loadOf(liveRate, pageView)
-	for _, st := range stores {
-		b.awaitDelivery(st.name, b.random)
-	}
 }
 
-// finish compares each store with Kafka. The audit must find no difference, and prove some sinks.
+// lanesOf counts the lanes that have some of the records.
+func (b *backfilling) lanesOf(records ledger) (lanes int) {
+	for _, lane := range b.g.status().Lanes {
+		if slices.ContainsFunc(lane.Partitions, func(p api.Partition) bool { return len(records[partitionID{p.Topic, p.Partition}]) > 0 }) {
+			lanes++
+		}
+	}
+	return lanes
+}
+
+// finish compares each store with Kafka. The audit must verify some sinks, and find no difference
+// other than the repeats of unconfirmed records.
 func (b *backfilling) finish(proved ...string) {
 	b.t.Helper()
 	b.stopLoad()
@@ -310,14 +338,20 @@ func (b *backfilling) finish(proved ...string) {
 	b.complete(await.Patience)
 	b.sinksGoOn()
 	b.acknowledged(b.p)
-	b.audit()
+	if b.unconfirmed == nil {
+		b.audit()
+	}
 	for _, name := range proved {
-		b.audit("--strict", "--sink", name)
+		if repeats := b.unconfirmed[name].count(); repeats > 0 {
+			b.g.auditsWith("--from-kafka", name, fmt.Sprint(repeats, " repeated"))
+		} else {
+			b.audit("--strict", "--sink", name)
+		}
 	}
 	b.stop()
 	b.verify()
 	for _, st := range slices.Concat(b.stores, b.live) {
-		st.holds(b.t, b.sorted())
+		st.holds(b.t, joinLedgers(b.sorted(), b.unconfirmed[st.name]))
 	}
 }
 

@@ -54,6 +54,19 @@ func (l ledger) part(topics ...string) ledger {
 	return out
 }
 
+// without returns the records that other lacks. other must be sorted.
+func (l ledger) without(other ledger) ledger {
+	out := ledger{}
+	for p, entries := range l {
+		for _, e := range entries {
+			if _, found := slices.BinarySearchFunc(other[p], e.offset, func(o entry, at int64) int { return cmp.Compare(o.offset, at) }); !found {
+				out.add(p, e)
+			}
+		}
+	}
+	return out
+}
+
 // hasher hashes records. It tells nil from empty.
 type hasher struct{ maphash.Hash }
 

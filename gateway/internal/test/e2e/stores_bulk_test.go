@@ -2,6 +2,7 @@ package e2e_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -166,11 +167,21 @@ func clickHouseStore(t *testing.T, server *testserver.Server, table string) stor
 	proxy := testserver.NewProxy(t, server.Addr)
 	return store{
 		name: "clickhouse", sinks: bulkSink("clickhouse", "clickhouse", proxy.Addr, `table = "`+table+`"`),
-		kill: func() { proxy.Refuse(true) }, boot: func() { proxy.Refuse(false) },
+		kill: func() { proxy.Refuse(true) }, boot: func() { proxy.Judge(nil); proxy.Refuse(false) },
+		loseResponses: func() { proxy.Judge(loseResponsesTo("query=INSERT+INTO")) },
 		read: func() ledger {
 			query := "SELECT * FROM " + table + " SETTINGS output_format_json_quote_64bit_integers = 0 FORMAT JSONEachRow"
 			return ledgerOf(pageRows(t, server.Call(t, http.MethodPost, "/", query)))
 		},
+	}
+}
+
+func loseResponsesTo(request string) testserver.Rule {
+	return func(_ context.Context, sent []byte) testserver.Verdict {
+		if bytes.Contains(sent, []byte(request)) {
+			return testserver.LoseAnswers
+		}
+		return testserver.Pass
 	}
 }
 
@@ -183,8 +194,11 @@ receivers.views.http = { listen = %q, bodies = "declared", tokens = ["a-token-fo
 sinks.files.file = { dir = %q, format = "raw" }
 `, g.dataDir(), g.http, address, g.files()), 0o600))
 	g.up()
-	sinks := bulkSink("http", "http", address+"/topics/views", `token = "a-token-for-this-test"`+"\n"+`compression = "zstd"`)
-	return store{name: "http", sinks: sinks, kill: g.kill9, boot: g.up, read: func() ledger {
+	proxy := testserver.NewProxy(t, address)
+	sinks := bulkSink("http", "http", proxy.Addr+"/topics/views", `token = "a-token-for-this-test"`+"\n"+`compression = "zstd"`)
+	boot := func() { proxy.Judge(nil); g.up() }
+	lose := func() { proxy.Judge(loseResponsesTo("POST /topics/views")) }
+	return store{name: "http", sinks: sinks, kill: g.kill9, boot: boot, loseResponses: lose, read: func() ledger {
 		g.awaitDeliveryOf(nil)
 		names, err := filepath.Glob(g.files() + "/batch-*")
 		must(t, err)

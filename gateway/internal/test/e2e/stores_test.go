@@ -22,6 +22,8 @@ type store struct {
 	sinks string
 	// kill ends the server by SIGKILL. boot starts it again, and waits until it serves.
 	kill, boot func()
+	// loseResponses lets writes reach the server without their responses, until boot. It may be nil.
+	loseResponses func()
 	// heavy is true if the server takes minutes to boot beside the load, on two cores.
 	heavy bool
 	// read returns what the server holds, as a consumer reads it.
