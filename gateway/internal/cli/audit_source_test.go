@@ -207,6 +207,7 @@ func TestSourceAuditJoinsPartitions(t *testing.T) {
 }
 
 func TestSourceAuditNeverPrintsThePassword(t *testing.T) {
+	t.Parallel()
 	d := auditHarness{newHarness(t)}
 	address := freeAddress(t)
 	for _, kind := range []string{"postgres", "mysql"} {
