@@ -1,106 +1,27 @@
-# Building and installing
-#   make demo             Build ./forebay and run its demo with the flags in DEMO (default: --crash).
-#   make install          Install the program, systemd unit, man pages and shell completions into PREFIX.
-#   make uninstall        Remove those files.
-#   make packages         Build a .deb, .rpm, .tar.gz and container image for each of ARCHES, with
-#                         checksums, in dist/.
-#   make try-packages     Install, upgrade, run and remove those packages on THIS machine.
-#                         Requires root, Debian, Java 25 and Maven.
-#   make try-vm           Run the package, the image, the chart and the manifests in a virtual machine.
-#                         Requires root, Debian, Java 25, Maven and micromamba.
-#
-# Tests
-#   make test             Run the tests that require only Go, and report which tests were skipped.
-#   make test-long        Run the seeded scenarios and other CPU-heavy tests that `make test` leaves
-#                         out. Requires only Go.
-#   make check            Run lint (formatting, linter and vet), race (the pipeline's packages),
-#                         race-rest, example and cross.
-#   make lint-web         Check the web UI's scripts with oxlint and TypeScript. Requires Node.js 26
-#                         and npm.
-#   make cross            Build and vet everything, including the tests, for the other platforms,
-#                         without running anything.
-#   make e2e              Run the end-to-end tests against a real Kafka, and check the unit file.
-#                         Requires Java 25, Maven and systemd-analyze.
-#   make scenarios        Run selected tests from gateway/internal/test/e2e, for example with
-#                         ONLY='KillNine|MaxRate'.
-#   make sinks            Test the sinks against real PostgreSQL, MariaDB, MySQL, Kafka and MinIO
-#                         servers, which .ci/servers installs.
-#   make smoke            Run one short test each against a real Iceberg catalog, OpenSearch and
-#                         ClickHouse, which `.ci/run smoke` installs.
-#   make debezium         Copy a table and whole databases with a real Debezium through three nodes,
-#                         and test `audit --source`.
-#                         Requires Java 25, Maven, PostgreSQL and MySQL.
-#   make connect          Compare imported connectors with a real Kafka Connect, and switch over.
-#                         `.ci/run connect` installs what it requires.
-#   make last-manual      Run the examples and recipes in the last release's manual against this
-#                         source. `.ci/run last-manual` installs what it requires.
-#   make last-tables      Deliver 100 seeds of records with the last release and with this source, and
-#                         compare the tables. ONLY=postgres selects one sink, and FOREBAY_SEEDS=5 runs
-#                         fewer seeds. `.ci/run last-tables` installs what it requires.
-#   make lake             Test HDFS, Iceberg and the GCS and Azure emulators, and read the results with
-#                         Spark and other tools. `.ci/run lake` installs them.
-#   make bulk             Test OpenSearch, Elasticsearch, ClickHouse and a second Forebay as
-#                         destinations. `.ci/run bulk` installs them.
-#   make kubernetes       Test the manifests and the Helm chart on a real control plane that runs no
-#                         pods. Requires .ci/install-kubernetes.
-#
-# Fault injection and long-running tests
-#   make faults           Inject every fault that a three-node cluster must survive. Takes about half an
-#                         hour. Requires root, /dev/fuse and /dev/net/tun.
-#   make soak-sinks       Deliver from three nodes to real servers, while nodes are killed 30 times and
-#                         each server 10 times.
-#   make soak-cluster     Run kill -9 on one of three nodes 100 times under load, and print a table of
-#                         how long ingestion takes to resume.
-#   make torture          Test the log with crash states, corruption and fuzzing. Takes 10 minutes.
-#                         Requires Linux, root and /dev/fuse.
-#   make seeds            Run a modeled cluster 10,000 times, and the real Raft implementation on real
-#                         storage 500 times.
-#   make seeds-recovery   Run 300 randomly generated scenarios of failures and repairs, and 20 more
-#                         against real servers. Requires Java 25, Maven and .ci/servers.
-#
-# Benchmarks (PROFILE=DIR saves CPU profiles of bench-typed, -jdbc, -tables, -iceberg and -merge)
-#   make bench            Measure the gateway's resource usage as the workload grows, its recovery time,
-#                         record latency, and where it spends its time. Requires root, Java 25, Maven
-#                         and 70 GB of disk space.
-#   make peers            Compare Forebay with Kafka Connect, Flume and Spark on the same topics. Takes
-#                         more than an hour. Requires Java 25, Maven and 20 GB of disk space.
-#   make bench-log        Measure the log's append, read, open, retention and verify operations.
-#                         Requires 10 GB of disk space.
-#   make bench-cluster    Compare three nodes with a bare Raft loop, and measure how a wiped node
-#                         catches up. Requires 15 GB of disk space.
-#   make bench-sinks      Compare each sink with its bare client library.
-#   make bench-typed      Compare the conversion of JSON, Avro and Protobuf to typed Parquet with
-#                         DuckDB (ONLY=BesideDuckDB), and measure the cost of transforms
-#                         (ONLY=Transforms). Takes five minutes. Requires pip.
-#   make bench-size       Compare the size of Parquet files with pyarrow's. Takes two minutes.
-#                         Requires pip.
-#   make bench-jdbc       Deliver RECORDS=600000 records from Kafka to PostgreSQL, and compare with
-#                         Debezium's JDBC sink. ONLY=JDBC, JDBCAvro or JDBCUpserts selects one part, and
-#                         ONLY=Changes delivers change events to a distant PostgreSQL and MySQL.
-#                         Requires Java 25, Maven, those servers and .ci/install-registry.
-#   make bench-tables     Deliver 200 topics to 200 PostgreSQL tables, and compare with Debezium's JDBC
-#                         sink (ONLY=Tables, or Tables/many-sinks, Tables/one-sink or Tables/jdbc).
-#                         Also measures a backlog of 10,000 batches (ONLY=CatchUp), 300 Parquet sinks
-#                         (ONLY=ParquetSinks) and the cost of the continuous audit (ONLY=Audit).
-#                         ONLY=SourceAudit compares 10 million rows with `audit --source`.
-#                         SCALE=0.1 runs a tenth of that, and IDLE=600 extends the idle phase to 600 s.
-#                         Requires Java 25, Maven and PostgreSQL.
-#   make bench-iceberg    Deliver RECORDS=3000000 records from Kafka to Iceberg, and compare with
-#                         iceberg-kafka-connect. ONLY=Iceberg or ONLY=IcebergAvro selects one format.
-#                         Requires .ci/install-iceberg, .ci/install-readers and .ci/install-registry.
-#   make bench-merge      Apply 100,000 upserts to an Iceberg table of 10 million rows, and compare with
-#                         Spark's MERGE. SCALE=0.1 runs a tenth of that. Has the same requirements as
-#                         bench-iceberg.
-#   make bench-slow-store Add 30 ms to each request to MinIO. ONLY=Files applies 1,000 upserts to 1,000
-#                         files, and compares with Spark's MERGE. ONLY=Tables copies 200 tables with one
-#                         sink. Takes 15 minutes. Has the same requirements as bench-iceberg, and .ci/servers.
-#   make bench-runs       Measure peak memory when delivering runs of 64 MiB and 1 GiB to Iceberg and S3.
-#                         Requires .ci/install-iceberg and .ci/servers.
-#   make bench-replay     Compare a replay of GB=5 gigabytes with a recovery, and measure a sink's delay
-#                         during a rewind. Requires Java 25, Maven and 20 GB of disk space.
-#   make bench-backfill   Compare a backfill of GB=5 gigabytes with normal ingestion, and measure
-#                         another sink's delay. ONLY=file or ONLY=postgres selects one sink.
-#                         Requires Java 25, Maven, PostgreSQL and 20 GB of disk space.
+## Building
+##   build                 Write ./forebay. This is the default target.
+##   demo                  Run the demo with the flags in DEMO (default: --crash).
+##   install, uninstall    Add the program to PREFIX, or remove it.
+##   packages              Build the .deb, .rpm, .tar.gz and image in dist/.
+## Tests that require only Go
+##   test, test-long       Run the ordinary tests, or the CPU-heavy ones.
+##   check                 Run lint, race, race-rest, example and cross.
+##   seeds, fuzz           Simulate a cluster, or fuzz the parsers.
+## Tests against real servers (`.ci/run TARGET` also installs the servers)
+##   e2e                   Test the whole program against Kafka.
+##   sinks, lake, bulk     Test one of the three groups of sinks.
+##   debezium, connect     Compare with a source database, or with Kafka Connect.
+##   last-manual           Run the last release's examples against this source.
+##   last-tables           Compare tables with those of the last release.
+## Long tests before a release
+##   faults, torture       Inject faults into a cluster, or into the log.
+##   seeds-recovery        Run random scenarios of failures and repairs.
+##   soak-sinks, soak-cluster, soak-aging
+##                         Kill servers, kill nodes, or look for slow growth.
+##   try-packages, try-vm  Install the packages on THIS machine, or in a VM.
+## Benchmarks
+##   bench NAME=jdbc       Run one benchmark. `make bench NAME=help` lists them.
+## CONTRIBUTING.md describes all targets, and what each requires.
 
 GO       ?= go
 TOOLS    := $(CURDIR)/.tools
@@ -111,19 +32,22 @@ NFPM     := $(TOOLS)/nfpm
 # These targets have the same flags, so they share Go's build cache. They leave out the data for
 # debuggers, which does not change the machine code. Only the race detector needs cgo.
 BUILDING = build demo install uninstall
-TESTING = test test-long test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk kubernetes debezium connect last-manual last-tables soak-sinks soak faults soak-cluster try-vm \
-  torture torture-quick seeds seeds-recovery fuzz bench peers bench-cluster bench-sinks bench-log bench-replay bench-typed bench-size bench-jdbc bench-tables bench-iceberg bench-merge bench-slow-store bench-runs
+TESTING = test test-long test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk kubernetes debezium connect last-manual last-tables \
+  soak-sinks soak faults soak-cluster soak-aging try-vm torture torture-quick seeds seeds-recovery fuzz bench
 $(BUILDING) $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
 $(BUILDING) $(filter-out check race race-rest,$(TESTING)): export CGO_ENABLED := 0
 
 # The compiler trades memory for time if it collects its garbage less often.
 LESS_GC = GOGC=$${GOGC:-400} GOMEMLIMIT=$${GOMEMLIMIT:-1500MiB}
 
-.PHONY: $(BUILDING) $(TESTING) lint-web packages try-packages fmt corpus tools clean
+.PHONY: $(BUILDING) $(TESTING) help lint-web packages try-packages fmt corpus tools clean
 
 build:
 	@echo "building ./forebay; the first build takes several minutes"
 	@$(LESS_GC) $(GO) build -ldflags=-w -o forebay ./cmd/forebay
+
+help:
+	@sed -n 's/^## //p' Makefile
 
 DEMO ?= --crash
 demo: build
@@ -321,7 +245,7 @@ soak-sinks:
 
 # The long versions: 50 rounds of kill -9, a million records, …
 soak:
-	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -timeout 180m -p 1 -v ./gateway/internal/test/e2e ./internal/test/realkafka
+	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -timeout 180m -p 1 -v -skip '^TestAging$$' ./gateway/internal/test/e2e ./internal/test/realkafka
 	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 30m -v -run '^TestPostsOfAThousand' ./gateway/internal/cli
 
 # The scenarios of three nodes; then the tests of one gateway that gateway/internal/test/e2e/FAULTS.md names for three nodes, too.
@@ -332,6 +256,11 @@ faults:
 
 soak-cluster:
 	FOREBAY_E2E=1 FOREBAY_SOAK=1 $(GO) test -count 1 -timeout 180m -v -run '^TestClusterKilledAHundredTimes$$' ./gateway/internal/test/e2e
+
+# The files are in memory, because a slow disk cannot sync 30 batches a second.
+# FOREBAY_DAYS=12 checks the test itself, but is too short for the gauges to settle.
+soak-aging: test-program
+	FOREBAY_E2E=1 FOREBAY_SOAK=1 FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' $(IN_MEMORY) $(RUN_TESTS) -timeout 90m -v -run '^TestAging$$' ./gateway/internal/test/e2e
 
 # How long to try crash states and damages, and each fuzz target.
 TORTURE      ?= 6m
@@ -366,74 +295,7 @@ seeds-recovery: test-program
 	FOREBAY_SEEDS=$(STORIES) $(RECOVERY) -parallel 10 -run '^TestRecovery$$'
 	FOREBAY_SEEDS=$(REAL) FOREBAY_E2E=1 $(RECOVERY) -parallel 3 -run '^TestRecoveryOnRealServers$$'
 
-# A part, or a small run: make bench ONLY=Latency SCALE=0.05; make peers SCALE=0.1 ROUNDS=1 ONLY='1 KiB/Kafka'. OUT gets the tables, peers.json and peers.svg.
-# RELEASES='0.3 0.4' runs those beside this source, in Pairs, CommitPause and Backpressure.
-# In bench-jdbc and bench-iceberg, one release takes the place of the peer.
-SCALE  ?= 1
-ROUNDS ?= 3
-ONLY   ?=
-OUT    ?= bench/whole/results
-bench:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RELEASES='$(RELEASES)' FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_OUT='$(abspath $(OUT))' \
-	  $(GO) test -count 1 -timeout 90m -v -run '^Test($(or $(ONLY),Curves|Recovery|Latency|Profile|Backpressure|Spread|Pairs|CommitPause))$$' ./bench/whole
-
-peers:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_PEERS_ROUNDS=$(ROUNDS) FOREBAY_PEERS_ONLY='$(ONLY)' FOREBAY_BENCH_OUT='$(abspath $(OUT))' \
-	  $(GO) test -count 1 -timeout 180m -v -run TestPeers ./bench/whole
-
-GB ?= 5
-bench-replay:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_GB=$(GB) FOREBAY_BENCH_OUT='$(abspath $(OUT))' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^Test($(or $(ONLY),Replay|Rewind))$$' ./bench/whole
-
-bench-backfill:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_GB=$(GB) FOREBAY_BENCH_OUT='$(abspath $(OUT))' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^TestBackfill$$/$(ONLY)' ./bench/whole
-
-bench-cluster:
-	FOREBAY_BENCH=1 $(GO) test -count 1 -timeout 60m -v -run TestCluster ./bench
-
-bench-sinks:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) $(GO) test -count 1 -timeout 60m -p 1 -v -run '^TestSpeed$$' $(WITH_SERVERS) $(STORES) $(BULK)
-
-$(TOOLS)/python/duckdb $(TOOLS)/python/pyarrow:
-	python3 -m pip install -q --target '$(TOOLS)/python' $(@F)
-
-bench-typed: $(TOOLS)/python/duckdb test-program
-	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_TEST_SERVERS='$(TOOLS)' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
-	  $(GO) test -count 1 -timeout 20m -v -run '^Test$(or $(ONLY),(BesideDuckDB|Transforms))' ./bench/duckdb
-
-bench-size: $(TOOLS)/python/pyarrow
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_TEST_SERVERS='$(TOOLS)' \
-	  $(GO) test -count 1 -timeout 10m -v -run TestSizeBesidePyarrow ./bench/duckdb
-
-bench-jdbc:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RELEASES='$(RELEASES)' FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^Test($(or $(ONLY),JDBC|JDBCAvro|JDBCUpserts|Changes))$$' ./bench/whole
-
-bench-tables: test-program
-	FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_IDLE=$(IDLE) \
-	  FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^Test$(or $(ONLY),(Tables|CatchUp|ParquetSinks|Audit))' ./bench/whole
-
-bench-iceberg:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_RELEASES='$(RELEASES)' FOREBAY_BENCH_RECORDS=$(RECORDS) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^Test($(or $(ONLY),Iceberg|IcebergAvro))$$' ./bench/whole
-
-bench-merge:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^TestMerge$$' ./bench/whole
-
-bench-slow-store:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_OUT='$(abspath $(OUT))' FOREBAY_BENCH_PROFILE='$(abspath $(PROFILE))' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^TestSlowStore$(ONLY)' ./bench/whole
-
-bench-runs:
-	FOREBAY_E2E=1 FOREBAY_BENCH=1 FOREBAY_BENCH_SCALE=$(SCALE) FOREBAY_BENCH_OUT='$(abspath $(OUT))' \
-	  $(GO) test -count 1 -timeout 60m -v -run '^TestMemoryOfRuns$$' ./bench/whole
-
-bench-log:
-	FOREBAY_BENCH=1 $(GO) test -count 1 -timeout 30m -v -run TestLog ./bench
+include bench/bench.mk
 
 FUZZTIME ?= 10s
 fuzz:

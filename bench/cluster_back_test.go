@@ -15,7 +15,7 @@ import (
 // intake meanwhile. The log holds FOREBAY_BENCH_TAIL GB of undelivered data (default 5).
 func TestClusterWipedNode(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: writes 15 GB; run it with `make bench-cluster`")
+		t.Skip("skipped: writes 15 GB; run it with `make bench NAME=cluster`")
 	}
 	tail, err := strconv.ParseFloat(os.Getenv("FOREBAY_BENCH_TAIL"), 64)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 // travel as one entry with blocks that travel in parts.
 func TestClusterLargeBlocks(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: writes some GB; run it with `make bench-cluster`")
+		t.Skip("skipped: writes some GB; run it with `make bench NAME=cluster`")
 	}
 	sizes := []int{256 << 10, 2 << 20, 15 << 20}
 	o := newOurs(t, 1, 0)

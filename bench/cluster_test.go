@@ -32,7 +32,7 @@ type cluster interface {
 // lanes with bare hashicorp/raft over tidwall/wal, which gives none of our guarantees.
 func TestCluster(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures for minutes; run it with `make bench-cluster`")
+		t.Skip("skipped: measures for minutes; run it with `make bench NAME=cluster`")
 	}
 	var table strings.Builder
 	table.WriteString("| lanes, block | bare | ours | ours/bare | CPU s/GiB: bare | ours | ours/bare | ms at half load, p50, p99: bare | ours |\n|---|---|---|---|---|---|---|---|---|\n")

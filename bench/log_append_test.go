@@ -219,6 +219,6 @@ func ratio(a, b []measurement, figure func(measurement) float64) float64 {
 func forFigures(t *testing.T) {
 	t.Helper()
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures for minutes; run it with `make bench-log`")
+		t.Skip("skipped: measures for minutes; run it with `make bench NAME=log`")
 	}
 }

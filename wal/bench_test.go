@@ -21,7 +21,7 @@ func benchData(size int) []byte {
 	return data
 }
 
-// BenchmarkAppend stores groups of entries, with one sync each. `make bench-log` compares that
+// BenchmarkAppend stores groups of entries, with one sync each. `make bench NAME=log` compares that
 // with the bare library and a bare file.
 func BenchmarkAppend(b *testing.B) {
 	for _, size := range benchSizes {

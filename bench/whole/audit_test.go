@@ -19,7 +19,7 @@ import (
 // it verifies deliveries at a quarter of that rate. FOREBAY_BENCH_SCALE scales the records.
 func TestAudit(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures the continuous audit; run it with `make bench-tables ONLY=Audit`")
+		t.Skip("skipped: measures the continuous audit; run it with `make bench NAME=tables ONLY=Audit`")
 	}
 	const rounds = 3
 	b := newAuditBench(t)

@@ -15,7 +15,7 @@ import (
 // was paused. FOREBAY_BENCH_SCALE scales that number.
 func TestCatchUp(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures how a sink catches up with 10,000 batches; run it with `make bench-tables ONLY=CatchUp`")
+		t.Skip("skipped: measures how a sink catches up with 10,000 batches; run it with `make bench NAME=tables ONLY=CatchUp`")
 	}
 	const sink, cutAtOnce = "orders", "maxRecords = 1"
 	w := newWorkload(t, orders.New().WithSchema().Append, spread{topics: 1, partitions: 1, topicOf: func(int) int { return 0 }})

@@ -12,16 +12,16 @@
 //   - latency_test.go: the latency of records at a given load;
 //   - profile.go: the CPU time of each stage.
 //
-// `make bench-replay` runs replay_test.go, which compares a replay with that restart, and measures
-// the delay of one sink while another is rewound. `make bench-backfill` runs backfill_test.go,
-// which compares a backfill with normal ingestion of the same records.
+// `make bench NAME=replay` runs replay_test.go, which compares a replay with that restart, and
+// measures the delay of one sink while another is rewound. `make bench NAME=backfill` runs
+// backfill_test.go, which compares a backfill with normal ingestion of the same records.
 //
 // # Peers
 //
-// `make peers` compares Forebay with other programs that copy records from Kafka into files: Kafka
-// Connect, Flume with its file channel, and Spark's receiver with its write-ahead log. The programs
-// take turns consuming the same topic, for several rounds. Each scenario produces one table, in
-// which only the ratios are meaningful.
+// `make bench NAME=peers` compares Forebay with other programs that copy records from Kafka into
+// files: Kafka Connect, Flume with its file channel, and Spark's receiver with its write-ahead log.
+// The programs take turns consuming the same topic, for several rounds. Each scenario produces one
+// table, in which only the ratios are meaningful.
 //
 // # The clock
 //
@@ -41,18 +41,19 @@
 //
 // # Into PostgreSQL and MySQL
 //
-// `make bench-jdbc` runs jdbc_test.go. Forebay and Debezium's JDBC sink take turns appending the
-// same records to identical tables with a primary key. Each program first copies some records to
-// warm up. The timed records then wait in an open Kafka transaction. The clock runs from the commit
-// of that transaction until the last row is written, so it covers Forebay's ingestion and log, but
-// neither startup nor the producer. Further tests do the same with Avro, and with change events.
-// Those contain no deletes, so that the peer can fill its batches. TestChanges sends the change events
-// to PostgreSQL and to MySQL, through a proxy that delays each round trip. In each round, a bare client
-// also writes the same rows, which it has encoded beforehand, to show the database's own limit.
+// `make bench NAME=jdbc` runs jdbc_test.go. Forebay and Debezium's JDBC sink take turns appending
+// the same records to identical tables with a primary key. Each program first copies some records
+// to warm up. The timed records then wait in an open Kafka transaction. The clock runs from the
+// commit of that transaction until the last row is written, so it covers Forebay's ingestion and
+// log, but neither startup nor the producer. Further tests do the same with Avro, and with change
+// events. Those contain no deletes, so that the peer can fill its batches. TestChanges sends the
+// change events to PostgreSQL and to MySQL, through a proxy that delays each round trip. In each
+// round, a bare client also writes the same rows, which it has encoded beforehand, to show the
+// database's own limit.
 //
 // # Many tables and sinks
 //
-// `make bench-tables` runs three benchmarks, whose method docs/figures.md describes:
+// `make bench NAME=tables` runs three benchmarks, whose method docs/figures.md describes:
 //
 //   - tables_test.go: 200 topics into 200 PostgreSQL tables, with 200 sinks, with one sink, and
 //     with Debezium's JDBC sink;
@@ -63,20 +64,20 @@
 //
 // # Into Iceberg
 //
-// `make bench-iceberg` runs iceberg_test.go, which uses the same method to compare Forebay with
-// iceberg-kafka-connect, for JSON and for Avro.
-// Both commit every two seconds to identical tables on the file system, with
-// zstd compression. The clock stops when the last row is committed. `make bench-runs` runs
-// runs_test.go, which measures peak memory for different sizes of a run.
+// `make bench NAME=iceberg` runs iceberg_test.go, which uses the same method to compare Forebay
+// with iceberg-kafka-connect, for JSON and for Avro. Both commit every two seconds to identical
+// tables on the file system, with zstd compression. The clock stops when the last row is committed.
+// `make bench NAME=runs` runs runs_test.go, which measures peak memory for different sizes of a
+// run.
 //
-// `make bench-merge` runs merge_test.go. Spark first fills two identical tables. Forebay applies
-// change events to one of them, and is timed from Kafka to the commit. Spark merges the same events
-// into the other, reading them from a table of changes. Neither the time to fill that table nor
-// Spark's startup is counted.
+// `make bench NAME=merge` runs merge_test.go. Spark first fills two identical tables. Forebay
+// applies change events to one of them, and is timed from Kafka to the commit. Spark merges the
+// same events into the other, reading them from a table of changes. Neither the time to fill that
+// table nor Spark's startup is counted.
 //
-// `make bench-slow-store` runs slow_store_test.go, which puts a proxy in front of MinIO that delays
-// each request. One part repeats the comparison with Spark on a table of 1,000 files, and the other
-// copies 200 tables with one sink.
+// `make bench NAME=slow-store` runs slow_store_test.go, which puts a proxy in front of MinIO that
+// delays each request. One part repeats the comparison with Spark on a table of 1,000 files, and
+// the other copies 200 tables with one sink.
 //
 // # Files
 //

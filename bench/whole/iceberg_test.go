@@ -33,7 +33,7 @@ const (
 // the variables of [TestJDBC].
 func TestIceberg(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures Forebay beside iceberg-kafka-connect; run it with `make bench-iceberg`")
+		t.Skip("skipped: measures Forebay beside iceberg-kafka-connect; run it with `make bench NAME=iceberg`")
 	}
 	measureLake(t, "iceberg", encoding{record: orders.New().Append, converter: []string{debezium.WithoutSchemas}})
 }
@@ -41,7 +41,7 @@ func TestIceberg(t *testing.T) {
 // TestIcebergAvro is [TestIceberg] with Avro and a schema registry.
 func TestIcebergAvro(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures Avro beside iceberg-kafka-connect; run it with `make bench-iceberg`")
+		t.Skip("skipped: measures Avro beside iceberg-kafka-connect; run it with `make bench NAME=iceberg`")
 	}
 	measureLake(t, "iceberg-avro", avroOrders(t))
 }

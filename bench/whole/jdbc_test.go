@@ -75,7 +75,7 @@ func TestChanges(t *testing.T) {
 func needJDBC(t *testing.T) {
 	t.Helper()
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures Forebay beside Debezium's JDBC sink; run it with `make bench-jdbc`")
+		t.Skip("skipped: measures Forebay beside Debezium's JDBC sink; run it with `make bench NAME=jdbc`")
 	}
 }
 

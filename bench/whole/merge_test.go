@@ -39,7 +39,7 @@ WHEN NOT MATCHED AND c._op != 'd' THEN INSERT *`
 // MERGE. FOREBAY_BENCH_SCALE multiplies the numbers of rows and changes.
 func TestMerge(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures Iceberg upserts beside Spark's MERGE; run it with `make bench-merge`")
+		t.Skip("skipped: measures Iceberg upserts beside Spark's MERGE; run it with `make bench NAME=merge`")
 	}
 	scale := setting(t, "FOREBAY_BENCH_SCALE", 1)
 	events := changeEvents{rows: max(10_000, int(10e6*scale)), perRound: max(100, int(100e3*scale))}

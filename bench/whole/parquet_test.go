@@ -24,7 +24,7 @@ import (
 //	FOREBAY_BENCH_PROFILE  a directory for the CPU profiles
 func TestParquetSinks(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: compares 30 with 300 Parquet sinks; run it with `make bench-tables ONLY=ParquetSinks`")
+		t.Skip("skipped: compares 30 with 300 Parquet sinks; run it with `make bench NAME=tables ONLY=ParquetSinks`")
 	}
 	few, seconds := scaled(t, 30, 1), scaled(t, 15, 2)
 	topics := 10 * few

@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 //	FOREBAY_BENCH_OUT     where peers.md, peers.json and peers.svg go (default `results`)
 func TestPeers(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures Forebay beside Kafka Connect, Flume and Spark for more than an hour; run it with `make peers`")
+		t.Skip("skipped: measures Forebay beside Kafka Connect, Flume and Spark for more than an hour; run it with `make bench NAME=peers`")
 	}
 	h := newHarness(t)
 	scale, rounds := setting(t, "FOREBAY_BENCH_SCALE", 1.0), int(setting(t, "FOREBAY_PEERS_ROUNDS", 3))

@@ -23,7 +23,7 @@ import (
 func history(t *testing.T) scenario {
 	t.Helper()
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: delivers gigabytes of history; run it with `make bench-replay` or `make bench-backfill`")
+		t.Skip("skipped: delivers gigabytes of history; run it with `make bench NAME=replay` or `make bench NAME=backfill`")
 	}
 	return scenario{records: int(setting(t, "FOREBAY_BENCH_GB", 5) * 1e9 / 1024), size: 1024, partitions: 4, fill: letters}
 }

@@ -15,7 +15,7 @@ import (
 // FOREBAY_BENCH_SCALE scales both.
 func TestMemoryOfRuns(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures the memory of large runs; run it with `make bench-runs`")
+		t.Skip("skipped: measures the memory of large runs; run it with `make bench NAME=runs`")
 	}
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	small := max(1, int(64*setting(t, "FOREBAY_BENCH_SCALE", 1))) // MiB

@@ -33,7 +33,7 @@ type slowStore struct {
 
 func newSlowStore(t *testing.T) *slowStore {
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures Iceberg upserts on a slow object store; run it with `make bench-slow-store`")
+		t.Skip("skipped: measures Iceberg upserts on a slow object store; run it with `make bench NAME=slow-store`")
 	}
 	s := &slowStore{}
 	minio := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: testserver.MinIO(t, testserver.Options{}).Addr})

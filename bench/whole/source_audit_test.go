@@ -55,7 +55,7 @@ func auditedMySQL(t *testing.T) auditedEngine {
 // whole table in each database. FOREBAY_BENCH_SCALE scales the rows.
 func TestSourceAudit(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures audit --source; run it with `make bench-tables ONLY=SourceAudit`")
+		t.Skip("skipped: measures audit --source; run it with `make bench NAME=tables ONLY=SourceAudit`")
 	}
 	rows := scaled(t, 10_000_000, 1000)
 	table := fmt.Sprintf("\n| %d rows | equal rows | peak memory | all rows differ | peak memory | a checksum of both tables |\n|---|---|---|---|---|---|\n", rows)

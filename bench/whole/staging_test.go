@@ -74,7 +74,7 @@ func (s *staging) used(pid int) usage {
 	return u
 }
 
-// worker has the heap and the fetch sizes that Kafka Connect has in `make peers`.
+// worker has the heap and the fetch sizes that Kafka Connect has in `make bench NAME=peers`.
 func (s *staging) worker(connector debezium.Connector, set ...string) *debezium.Worker {
 	connector.Set = append(connector.Set, s.converter...)
 	return debezium.Start(s.t, debezium.Options{

@@ -32,7 +32,7 @@ const (
 //	FOREBAY_BENCH_PROFILE  a directory for the first node's CPU profile of each phase
 func TestTables(t *testing.T) {
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		t.Skip("skipped: measures the delivery to 200 tables beside Debezium's JDBC sink; run it with `make bench-tables`")
+		t.Skip("skipped: measures the delivery to 200 tables beside Debezium's JDBC sink; run it with `make bench NAME=tables`")
 	}
 	size := tablesSize{topics: scaled(t, 200, 6), busy: scaled(t, 10, 2), backlog: scaled(t, 600_000, 1000), steady: scaled(t, 15, 2)}
 	size.idle = int(setting(t, "FOREBAY_BENCH_IDLE", float64(scaled(t, 20, 2))))

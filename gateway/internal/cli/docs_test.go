@@ -255,13 +255,16 @@ func TestDocsCommandsParse(t *testing.T) {
 }
 
 func TestDocsMakeTargetsExist(t *testing.T) {
-	makefile, found := projectFile(t, "Makefile"), 0
+	makefile, found := projectFile(t, "Makefile")+projectFile(t, "bench/bench.mk"), 0
 	for _, page := range markdownPages(t) {
 		for _, words := range append(page.typedCommands(), page.mentionedCommands()...) {
 			if len(words) == 0 || words[0] != "make" {
 				continue
 			}
 			for _, target := range words[1:] {
+				if name, ok := strings.CutPrefix(target, "NAME="); ok && name != "help" && !strings.Contains(makefile, "\nBENCH_"+name+" ") {
+					t.Errorf("%s: there is no benchmark %s", page.path, name)
+				}
 				if strings.Contains(target, "=") || strings.HasPrefix(target, "-") {
 					continue
 				}

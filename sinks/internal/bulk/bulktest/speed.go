@@ -26,7 +26,7 @@ const speedRounds = 5
 func Measures(tb testing.TB) {
 	tb.Helper()
 	if os.Getenv("FOREBAY_BENCH") == "" {
-		tb.Skip("skipped: measures; run it with `make bench-sinks`")
+		tb.Skip("skipped: measures; run it with `make bench NAME=sinks`")
 	}
 }
 
