@@ -32,10 +32,10 @@ NFPM     := $(TOOLS)/nfpm
 # These targets have the same flags, so they share Go's build cache. They leave out the data for
 # debuggers, which does not change the machine code. Only the race detector needs cgo.
 BUILDING = build demo install uninstall
-TESTING = test test-long test-program check lint api race race-rest example cross e2e scenarios sinks smoke lake bulk kubernetes debezium connect last-manual last-tables \
+TESTING = test test-long test-program check lint api race race-rest race-postgres example cross e2e scenarios sinks smoke lake bulk kubernetes debezium connect last-manual last-tables \
   soak-sinks soak faults soak-cluster soak-aging try-vm torture torture-quick seeds seeds-recovery fuzz bench
 $(BUILDING) $(TESTING): export GOFLAGS := -gcflags=all=-dwarf=false $(shell $(GO) env GOFLAGS)
-$(BUILDING) $(filter-out check race race-rest,$(TESTING)): export CGO_ENABLED := 0
+$(BUILDING) $(filter-out check race race-rest race-postgres,$(TESTING)): export CGO_ENABLED := 0
 
 # The compiler trades memory for time if it collects its garbage less often.
 LESS_GC = GOGC=$${GOGC:-400} GOMEMLIMIT=$${GOMEMLIMIT:-1500MiB}
@@ -86,20 +86,18 @@ try-vm: $(NFPM)
 	$(TRY_VM) -timeout 30m -run '^TestPrepareVM$$'
 	$(TRY_VM) -timeout 120m -run '^TestVM$$/$(ONLY)' -exec 'unshare --net'
 
-# Many tests wait for timers. So more packages run at once than a small machine has cores, and the
-# slowest start first. A higher GOGC saves the linker and the tests some work.
 # `-count 1` turns off Go's cache of results. That cache looks at every file that a test has
-# opened, which costs a tenth of the run.
-# The test programs stay in .tools/tests, so Go links only those whose code has changed. Each is
-# named after its folder, so two folders with tests cannot have the same name.
+# opened, which costs a tenth of the run. `make lint` vets all packages, so the tests need not.
 # The program itself is built once, for all tests that start it.
-# The tests' files go into /dev/shm, if it has 2 GiB free and TMPDIR is not set. `make check` uses the disk.
+# The tests' files go into /dev/shm, if it has 2 GiB free and TMPDIR is not set. The race checks of the pipeline use the disk.
 SLOWEST   = ./gateway/internal/node ./gateway/internal/cli ./receiver ./gateway/internal/recovery/adopt ./replicate/peer ./replicate ./sinks/internal/kind/iceberg \
   ./sinks/internal/kind/webhook ./sinks/file ./wal
 TESTED    = $$($(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...)
 IN_MEMORY = $(shell [ -z "$$TMPDIR" ] && [ -w /dev/shm ] && ! grep -qs ' /dev/shm .*noexec' /proc/mounts && \
   df -Pk /dev/shm | awk 'NR == 2 && $$4 >= 2097152 { print "TMPDIR=/dev/shm" }')
-RUN_TESTS = $(GO) test -count 1 -ldflags='-s -w' -o '$(TOOLS)/tests/'
+GO_TEST   = $(GO) test -count 1 -vet=off -ldflags='-s -w'
+# Several targets run parts of the same few packages, so their test programs stay in .tools/tests.
+RUN_TESTS = $(GO_TEST) -o '$(TOOLS)/tests/'
 test-program:
 	$(LESS_GC) $(GO) build -ldflags='-s -w' -o '$(TOOLS)/tests/bin/' ./cmd/forebay
 
@@ -108,9 +106,14 @@ LONG = Recovery Seeds AcrossFormats UpsertsEqualThoseOfSQL EachTableReceivesEach
   EveryStep AdoptionAfterEveryStep AmendAtEachCrashPoint Budgets \
   DemoCrash ToolsOnALane AMemberGetsAnotherAddress RemediesInACluster BothAuditsJudgeTheSameDamage AskingGoesOnThroughStartAndStop
 LONG_TESTS = Test($(shell echo $(LONG) | tr ' ' '|'))
-RUN_WITH_PROGRAM = FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' GOGC=$${GOGC:-400} $(IN_MEMORY) $(RUN_TESTS) -p 6
+WITH_LONG  = $$(grep -rlE --include '*_test.go' '^func $(LONG_TESTS)\(' * | sed 's|/[^/]*$$||; s|^|./|' | sort -u)
+
+# Many tests wait for timers. So more packages run at once than a small machine has cores, and the
+# slowest start first. The compiler and the linker yield to them, because a starved cluster keeps losing its
+# leaders, which makes its test many times slower. A higher GOGC saves the linker and the tests some work.
+RUN_WITH_PROGRAM = FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' GOGC=$${GOGC:-400} $(IN_MEMORY) $(GO_TEST) -toolexec nice -p 6 -timeout 20m
 test-long: test-program
-	$(RUN_WITH_PROGRAM) -run '^$(LONG_TESTS)$$' $(TESTED)
+	$(RUN_WITH_PROGRAM) -run '^$(LONG_TESTS)$$' $(WITH_LONG)
 
 test: test-program
 	$(RUN_WITH_PROGRAM) -skip '^$(LONG_TESTS)$$' $(SLOWEST) $(TESTED)
@@ -146,15 +149,24 @@ api:
 	.ci/api
 
 RACE     = $(if $(filter 1,$(shell $(GO) env CGO_ENABLED)),-race,$(warning running WITHOUT the race detector because it requires a C compiler))
-PIPELINE = ./receiver/... ./sinks ./sinks/store ./replicate/... ./wal/... ./batcher/... ./internal/record
-# TestBudgets computes on one goroutine, and takes ten times as long here. `make test-long` runs it.
-race:
-	GOGC=$${GOGC:-400} $(GO) test -count 1 -skip '^TestBudgets$$' $(RACE) $(PIPELINE)
-
+# SQLite is translated from C, and checking each of its pointer conversions would more than double its time.
+RACE_TEST = $(GO_TEST) $(RACE) -gcflags='modernc.org/...=-dwarf=false -d=checkptr=0' -timeout 20m
+PIPELINE = ./receiver/... ./sinks ./sinks/store ./sinks/sqlite ./sinks/sqlsink/... ./sinks/internal/connpool \
+  ./replicate/... ./wal/... ./batcher/... ./internal/record
+NODE     = ./gateway/internal/node
+# The skipped tests compute on one goroutine, and take ten times as long here. `make test test-long` runs them.
 # The node runs by itself. Beside another package, its clusters can get too little CPU to keep a leader.
+race:
+	GOGC=$${GOGC:-400} $(RACE_TEST) -toolexec nice -skip '^Test(Budgets|AcrossFormats|FieldCases|ATentativeRunWithTooManyTablesFails)$$' $(PIPELINE)
+	GOGC=$${GOGC:-200} $(IN_MEMORY) $(RACE_TEST) -skip '^$(LONG_TESTS)$$' $(NODE)
+
 race-rest:
-	$(GO) test -count 1 $(RACE) ./gateway/internal/node
-	$(GO) test -count 1 -timeout 20m $(RACE) $$($(GO) list ./... | grep -vxF "$$($(GO) list $(PIPELINE) ./gateway/internal/node)")
+	$(RACE_TEST) -run '^$(LONG_TESTS)$$' $(NODE)
+	$(RACE_TEST) $$($(GO) list ./... | grep -vxF "$$($(GO) list $(PIPELINE) $(NODE))")
+
+# SQLite has neither a pool of connections nor pipelined statements.
+race-postgres:
+	FOREBAY_E2E=1 $(IN_MEMORY) $(RACE_TEST) -run '^TestPostgres$$/^Conformance$$|^Test(DefinitionsAndPipelines|PooledConnection)$$' ./sinks/postgres
 
 # The example is a module of its own, which ./... leaves out. After a change of go.mod, run `go mod tidy` there too.
 example: tools
