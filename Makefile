@@ -154,13 +154,15 @@ RACE_TEST = $(GO_TEST) $(RACE) -gcflags='modernc.org/...=-dwarf=false -d=checkpt
 PIPELINE = ./receiver/... ./sinks ./sinks/store ./sinks/sqlite ./sinks/sqlsink/... ./sinks/internal/connpool \
   ./replicate/... ./wal/... ./batcher/... ./internal/record
 NODE     = ./gateway/internal/node
-# The skipped tests compute on one goroutine, and take ten times as long here. `make test test-long` runs them.
+# These tests take ten times as long under the race detector, so they are left to race-rest.
+SLOW_RACES = ^Test(AcrossFormats|FieldCases|ATentativeRunWithTooManyTablesFails)$$
 # The node runs by itself. Beside another package, its clusters can get too little CPU to keep a leader.
 race:
-	GOGC=$${GOGC:-400} $(RACE_TEST) -toolexec nice -skip '^Test(Budgets|AcrossFormats|FieldCases|ATentativeRunWithTooManyTablesFails)$$' $(PIPELINE)
+	GOGC=$${GOGC:-400} $(RACE_TEST) -toolexec nice -skip '$(SLOW_RACES)' $(PIPELINE)
 	GOGC=$${GOGC:-200} $(IN_MEMORY) $(RACE_TEST) -skip '^$(LONG_TESTS)$$' $(NODE)
 
 race-rest:
+	$(RACE_TEST) -run '$(SLOW_RACES)' ./sinks/sqlite
 	$(RACE_TEST) -run '^$(LONG_TESTS)$$' $(NODE)
 	$(RACE_TEST) $$($(GO) list ./... | grep -vxF "$$($(GO) list $(PIPELINE) $(NODE))")
 
