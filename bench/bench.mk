@@ -76,8 +76,12 @@ bench:
 	@sed -n 's/^## \{0,1\}//p' bench/bench.mk
 	@[ '$(NAME)' = help ] || { echo "unknown benchmark '$(NAME)'; choose one from the list above" >&2; exit 2; }
 else
+# Go passes if ONLY matches no test, so the output must show that one has run.
 bench: test-program $(PYTHON_$(NAME))
-	$(BENCH_SETTINGS) $(GO) test -count 1 -timeout 180m -p 1 -v $(BENCH_$(NAME))
+	@out=$$(mktemp); trap 'rm -f $$out $$out.failed' EXIT; \
+	  { $(BENCH_SETTINGS) $(GO) test -count 1 -timeout 180m -p 1 -v $(BENCH_$(NAME)) || touch $$out.failed; } | tee $$out; \
+	  [ ! -e $$out.failed ] || exit 1; \
+	  grep -E '^ok ' $$out | grep -qvF '[no tests to run]' || { echo "ONLY='$(ONLY)' matches no benchmark; see make bench NAME=help" >&2; exit 2; }
 endif
 
 # Earlier releases had a target for each benchmark.

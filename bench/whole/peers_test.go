@@ -59,6 +59,9 @@ func TestPeers(t *testing.T) {
 			save(t, r) // save now, because the next scenario may fail
 		}
 	}
+	if len(r.Scenarios) == 0 {
+		t.Fatalf("%q matches no scenario and peer", only)
+	}
 	fmt.Println(r.markdown())
 }
 
