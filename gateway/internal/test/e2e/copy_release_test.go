@@ -4,7 +4,9 @@ import (
 	"database/sql"
 	"fmt"
 	"maps"
+	"net/http"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -82,7 +84,10 @@ func TestCopiesThroughARollingUpgrade(t *testing.T) {
 		}
 		u.awaitVersion(state.Newest)
 		u.expectWarningsAndFinding(found)
-		u.restartAs(0, nil) // this version must have saved what it imported
+		u.deleteWarningsOfTheLastRelease()
+		for i := range u.nodes {
+			u.restartAs(i, nil)
+		}
 		u.expectWarningsAndFinding(found)
 	})
 
@@ -105,7 +110,7 @@ type upgradedCopy struct {
 	*cluster
 	sources  map[string]*changes.Source // by table
 	postgres *sql.DB
-	catalog  string
+	catalog  *testserver.Server
 }
 
 func newUpgradedCopy(t *testing.T) *upgradedCopy {
@@ -114,7 +119,7 @@ func newUpgradedCopy(t *testing.T) *upgradedCopy {
 	dsn := "postgres://postgres@" + testserver.Postgres(t, testserver.Options{}).Addr + "/postgres"
 	u := &upgradedCopy{
 		cluster: newCluster(t, 104, clusterOptions{partitions: 1}), sources: map[string]*changes.Source{},
-		postgres: openPostgres(t, dsn), catalog: "http://" + testserver.Iceberg(t, testserver.Options{}).Addr,
+		postgres: openPostgres(t, dsn), catalog: testserver.Iceberg(t, testserver.Options{}),
 	}
 	var topics []string
 	for _, table := range []string{"customers", "invoices", "orders"} {
@@ -126,7 +131,7 @@ func newUpgradedCopy(t *testing.T) *upgradedCopy {
 		n.prepare = func(cmd *exec.Cmd) { cmd.Path = old }
 		n.settings.batch = `interval = "500ms"`
 		n.settings.topics = append([]string{u.p.topic}, topics...)
-		n.settings.sinks = fmt.Sprintf(upgradedSinks, list(topics), u.p.topic, dsn, u.catalog)
+		n.settings.sinks = fmt.Sprintf(upgradedSinks, list(topics), u.p.topic, dsn, "http://"+u.catalog.Addr)
 		n.configure()
 	}
 	return u
@@ -144,6 +149,24 @@ func (u *upgradedCopy) exec(statement string) {
 	u.t.Helper()
 	_, err := u.postgres.ExecContext(u.t.Context(), statement)
 	must(u.t, err)
+}
+
+// deleteWarningsOfTheLastRelease removes the copies that 0.6 has saved in the destinations. After that, the
+// warnings survive a restart only if this version has saved them in the log.
+func (u *upgradedCopy) deleteWarningsOfTheLastRelease() {
+	u.t.Helper()
+	result, err := u.postgres.ExecContext(u.t.Context(), `DELETE FROM forebay_ledger WHERE log_id = '' AND sink LIKE '%"coupon"%'`)
+	must(u.t, err)
+	if notes, _ := result.RowsAffected(); notes != 1 {
+		u.t.Fatalf("PostgreSQL had %d warnings, want 1", notes)
+	}
+	const table = "/v1/namespaces/notes/tables/resets"
+	const removal = `{"requirements": [], "updates": [{"action": "remove-properties", "removals": [%q]}]}`
+	property := regexp.MustCompile(`forebay\.warnings\.\d`).Find(u.catalog.Call(u.t, http.MethodGet, table, ""))
+	if property == nil {
+		u.t.Fatal("the Iceberg table has no warning")
+	}
+	u.catalog.Call(u.t, http.MethodPost, table, fmt.Sprintf(removal, property))
 }
 
 // expectWarningsAndFinding asks every node, whichever version it runs, after each sink has delivered again.
@@ -202,7 +225,7 @@ func (u *upgradedCopy) query(query string) []string {
 // scan returns the sorted texts of an Iceberg table's rows.
 func (u *upgradedCopy) scan(table string, text func(icebergrows.Row) string) (texts []string) {
 	u.t.Helper()
-	for row := range icebergrows.Load(u.t, u.catalog, table).Rows(u.t) {
+	for row := range icebergrows.Load(u.t, "http://"+u.catalog.Addr, table).Rows(u.t) {
 		texts = append(texts, text(row))
 	}
 	slices.Sort(texts)
