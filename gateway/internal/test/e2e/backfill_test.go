@@ -312,7 +312,9 @@ func (b *backfilling) killAfterHalfADelivery(stores []store) {
 		// A sink sends its next request only after a response, so each lane adds one request's records.
 		await.That(b.t, st.name+" to receive a request of each lane", func() bool {
 			b.unconfirmed[st.name] = st.read().without(confirmed)
-			return b.lanesOf(b.unconfirmed[st.name]) == b.lanesOf(b.p.acked.without(confirmed))
+			lanes := b.g.status().Lanes // empty if the request fails
+			received := lanesOf(b.unconfirmed[st.name], lanes)
+			return received > 0 && received == lanesOf(b.p.acked.without(confirmed), lanes)
 		}, b.g.show)
 		st.kill()
 	}
@@ -320,13 +322,13 @@ func (b *backfilling) killAfterHalfADelivery(stores []store) {
 }
 
 // lanesOf counts the lanes that have some of the records.
-func (b *backfilling) lanesOf(records ledger) (lanes int) {
-	for _, lane := range b.g.status().Lanes {
+func lanesOf(records ledger, lanes []api.Lane) (count int) {
+	for _, lane := range lanes {
 		if slices.ContainsFunc(lane.Partitions, func(p api.Partition) bool { return len(records[partitionID{p.Topic, p.Partition}]) > 0 }) {
-			lanes++
+			count++
 		}
 	}
-	return lanes
+	return count
 }
 
 // finish compares each store with Kafka. The audit must verify some sinks, and find no difference
