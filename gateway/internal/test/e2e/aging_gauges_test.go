@@ -2,9 +2,7 @@ package e2e_test
 
 import (
 	"fmt"
-	"io"
 	"io/fs"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -105,19 +103,11 @@ func (g *gateway) liveHeap() (bytes float64) {
 	return bytes
 }
 
-// fetch returns the body of one node's response.
 func (g *gateway) fetch(path string) string {
 	g.t.Helper()
-	request, err := http.NewRequestWithContext(g.t.Context(), http.MethodGet, "http://"+g.http+path, nil)
+	body, err := g.get(g.t.Context(), path)
 	must(g.t, err)
-	response, err := http.DefaultClient.Do(request)
-	must(g.t, err)
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode != http.StatusOK {
-		g.t.Fatalf("GET %s: %s, %v", path, response.Status, err)
-	}
-	return string(body)
+	return body
 }
 
 // diskUsage skips the files that are deleted while it counts.

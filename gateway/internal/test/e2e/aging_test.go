@@ -1,7 +1,6 @@
 package e2e_test
 
 import (
-	"context"
 	"database/sql"
 	"fmt"
 	"math/rand/v2"
@@ -69,18 +68,19 @@ func TestAging(t *testing.T) {
 	}
 	a := newAging(t)
 	a.g.up()
-	stopLoad := a.load()
-	for day := range days {
-		a.replaceTopics(day)
-		if day%2 == 0 {
-			a.configure(day)
-			a.g.reload()
+	const halfABatch = 50 * time.Millisecond // so that no lane skips a batch
+	whileSendingEvery(t, halfABatch, a.sendBurst, func() {
+		for day := range days {
+			a.replaceTopics(day)
+			if day%2 == 0 {
+				a.configure(day)
+				a.g.reload()
+			}
+			a.parkRecords(day)
+			a.awaitBatches()
+			a.measure()
 		}
-		a.parkRecords(day)
-		a.awaitBatches()
-		a.measure()
-	}
-	stopLoad()
+	})
 	a.g.ask(&struct{}{}, "parked", "discard", "--all") // otherwise the drain fails
 	a.g.awaitDeliveryOf(a.b.ends(a.topics...))
 	t.Logf("%d days, %.0f batches and %d records\n%s", days, a.total("forebay_batch_cuts_total"), a.sent, a.trends)
@@ -141,21 +141,8 @@ func (a *aging) number(query string) (n float64) {
 	return n
 }
 
-// load sends to the permanent topic and to those of the day, often enough that no lane skips a batch.
-func (a *aging) load() (stop func()) {
-	ctx, cancel := context.WithCancel(a.t.Context())
-	var sending sync.WaitGroup
-	sending.Go(func() {
-		for pace := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-pace {
-			a.sendBurst()
-		}
-	})
-	stop = func() { cancel(); sending.Wait() }
-	a.t.Cleanup(stop)
-	return stop
-}
-
-// sendBurst keeps each id in one partition, so the last record of an id is the one with the highest n.
+// sendBurst sends to the permanent topic and to those of the day. It keeps each id in one partition, so the
+// last record of an id is the one with the highest n.
 func (a *aging) sendBurst() {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -57,19 +58,32 @@ func (g *gateway) metric(ctx context.Context, name string) (sum float64, err err
 	return sum, nil
 }
 
+// get returns the body of one node's response, or an error unless its status is 200.
+func (g *gateway) get(ctx context.Context, path string) (string, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+g.http+path, nil)
+	if err != nil {
+		return "", err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("GET %s: %s: %s", path, response.Status, body)
+	}
+	return string(body), err
+}
+
 // series returns one node's values of a metric.
 func (g *gateway) series(ctx context.Context, name string) (values []float64, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+g.http+"/metrics", nil)
+	metrics, err := g.get(ctx, "/metrics")
 	if err != nil {
 		return nil, err
 	}
-	answer, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return nil, err
-	}
-	defer answer.Body.Close()
-	for text := bufio.NewScanner(answer.Body); text.Scan(); {
-		rest, ok := strings.CutPrefix(text.Text(), name)
+	for line := range strings.SplitSeq(metrics, "\n") {
+		rest, ok := strings.CutPrefix(line, name)
 		if !ok || rest == "" || (rest[0] != '{' && rest[0] != ' ') {
 			continue
 		}
@@ -186,16 +200,11 @@ func (g *gateway) ask(answer any, args ...string) {
 func (g *gateway) localStatus(ctx context.Context) (s api.Status, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+g.http+"/api/v1/status?view=node", nil)
+	body, err := g.get(ctx, "/api/v1/status?view=node")
 	if err != nil {
 		return s, err
 	}
-	answer, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return s, err
-	}
-	defer answer.Body.Close()
-	return s, json.NewDecoder(answer.Body).Decode(&s)
+	return s, json.Unmarshal([]byte(body), &s)
 }
 
 // lines runs a command that must succeed, and calls each for every line of output.

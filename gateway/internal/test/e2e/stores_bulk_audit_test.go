@@ -124,12 +124,16 @@ func TestBulkIsAudited(t *testing.T) {
 
 // whileSending calls send ten times a second, until work returns.
 func whileSending(t *testing.T, send, work func()) {
+	whileSendingEvery(t, 100*time.Millisecond, send, work)
+}
+
+func whileSendingEvery(t *testing.T, interval time.Duration, send, work func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	defer cancel()
 	sending.Go(func() {
-		for pace := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-pace {
+		for pace := time.Tick(interval); ctx.Err() == nil; <-pace {
 			send()
 		}
 	})
