@@ -37,6 +37,9 @@ func (m *meter) add(shown, over period, records int64) {
 
 func (m *meter) forget(shown period) {
 	m.spreads = slices.DeleteFunc(m.spreads, func(s spread) bool { return s.to <= shown.from })
+	if len(m.spreads) == 0 {
+		m.spreads = nil // the meter of a deleted topic stays forever
+	}
 }
 
 // rate returns the records per second, or false if some of them could not be counted.
