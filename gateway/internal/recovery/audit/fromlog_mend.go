@@ -198,10 +198,11 @@ func (s *logSource) mendOffsets(rows *offsetComparison) []string {
 	return s.rewindSteps(from, deleteRows)
 }
 
-// countDeletion asks an SQL sink what a rewind would find, if one may be advised.
+// countDeletion asks an SQL sink what a rewind would find, if one may be advised. That can scan the whole table.
 func (s *logSource) countDeletion(ctx context.Context) (err error) {
 	rows, byOffset := s.comparison.(*offsetComparison)
-	mayAdviseRewind := len(s.damage) > 0 || s.excused.has(recordedRefusal)
+	showsAdvice := s.audit.live == nil || len(s.Differences) > 0 // the continuous audit advises only on a difference
+	mayAdviseRewind := len(s.damage) > 0 || (showsAdvice && s.excused.has(recordedRefusal))
 	if !byOffset || s.built.Repair.Table == nil || !mayAdviseRewind {
 		return nil
 	}

@@ -267,3 +267,39 @@ func addAuditIndexes(g *gateway, servers []auditedServer) {
 		t.Errorf("validate still asks for an index:\n%s", output)
 	}
 }
+
+// Advice on a rewind needs queries that can scan the whole table. A refused record must not cause them in every check.
+func TestTheContinuousAuditPlansNoRewindOfAHealthyTable(t *testing.T) {
+	b := newBroker(t, sharedKafka(t))
+	server := testserver.Postgres(t, testserver.Options{Args: []string{"-c", "shared_preload_libraries=pg_stat_statements"}})
+	dsn, topic := "postgres://postgres@"+server.Addr+"/postgres", b.topic("events", 1)
+	db := openPostgres(t, dsn)
+	_, err := db.ExecContext(t.Context(), "CREATE EXTENSION pg_stat_statements")
+	must(t, err)
+	s := b.settings(topic)
+	s.sinks = continuousAudit + fmt.Sprintf(`
+[sinks.rows]
+refused  = "park"
+mapping  = { fields = "json" }
+postgres = { dsn = %q, table = "events" }`, dsn)
+	g := newNode(t, s)
+	g.up()
+	for _, value := range []string{`{"id":1}`, "not JSON", `{"id":2}`} {
+		b.sendText(topic, "key", value)
+	}
+	await.That(t, "both rows", func() bool {
+		var rows int
+		return db.QueryRowContext(t.Context(), "SELECT count(id) FROM events").Scan(&rows) == nil && rows == 2
+	}, g.show)
+	delivered := time.Now()
+	g.awaitAudits("a recheck", 1, func(_ string, a api.SinkAudit) bool {
+		return a.State == api.AuditVerified && a.VerifiedTo.After(delivered) && a.RecheckedAt != nil && a.RecheckedAt.After(delivered)
+	})
+	const unindexed = `SELECT string_agg(query, '; ') FROM pg_stat_statements WHERE query ~ 'FROM "public"."events".*IS NULL|COUNT.* FROM "public"."events"'`
+	var queries sql.NullString
+	must(t, db.QueryRowContext(t.Context(), unindexed).Scan(&queries))
+	if queries.Valid {
+		t.Errorf("the audit has sent %s", queries.String)
+	}
+	g.stop()
+}
