@@ -8,11 +8,12 @@ import (
 	"strings"
 	"testing"
 	"text/tabwriter"
+	"time"
 )
 
 // The log never forgets a topic, so that it can detect a recreated one. A deleted partition therefore keeps
-// costing what an idle one does. These are its limits, and no other growth is allowed.
-const snapshotBytesPerPartition, allocatedBytesPerPartition = 200, 4 << 10
+// costing what an idle one does. These limits for each partition and node are allowed in addition to the tolerances.
+const snapshotBytesPerPartition, heapBytesPerPartition, allocatedBytesPerPartition = 200, 1 << 10, 4 << 10
 
 // measure adds a sample to each gauge. The figures of the nodes are sums over all three.
 func (a *aging) measure() {
@@ -20,14 +21,15 @@ func (a *aging) measure() {
 	batches := a.increase("forebay_batch_cuts_total", a.total("forebay_batch_cuts_total"))
 	perBatch := func(metric string) float64 { return a.increase(metric, a.total(metric)) / batches }
 	statements := a.number("SELECT sum(calls) FROM pg_stat_statements")
-	blocks := a.number("SELECT sum(shared_blks_hit + shared_blks_read) FROM pg_stat_statements WHERE query NOT LIKE 'VACUUM%'")
+	// The positions have a gauge of their own.
+	blocks := a.number("SELECT sum(shared_blks_hit + shared_blks_read) FROM pg_stat_statements WHERE query !~ '^VACUUM|forebay_positions'")
 
 	// The cost of a batch. CPU time also depends on the machine's other load, so it has the widest tolerance.
 	a.trends.add("CPU milliseconds per batch", 0.5, 1000*perBatch("process_cpu_seconds_total"))
 	a.trends.add("allocated bytes per batch", 0.1, perBatch("go_memstats_alloc_bytes_total")).perDay = topicsPerDay * allocatedBytesPerPartition
 	a.trends.add("log bytes per batch", 0.15, perBatch("forebay_wal_appended_bytes_total"))
 	a.trends.add("SQL statements per batch", 0.15, a.increase("statements", statements)/batches)
-	a.trends.add("PostgreSQL's blocks per batch", 0.25, a.increase("blocks", blocks)/batches)
+	a.trends.add("PostgreSQL's blocks per batch", 0.15, a.increase("blocks", blocks)/batches)
 
 	// Memory.
 	heap, series := 0.0, 0
@@ -35,7 +37,7 @@ func (a *aging) measure() {
 		heap += n.liveHeap()
 		series += strings.Count(n.fetch("/metrics"), "\nforebay_")
 	}
-	a.trends.add("live heap bytes", 0.1, heap)
+	a.trends.add("live heap bytes", 0.02, heap).perDay = topicsPerDay * nodes * nodes * heapBytesPerPartition
 	a.trends.add("resident bytes", 0.1, a.total("process_resident_memory_bytes"))
 	a.trends.add("goroutines", 0.05, a.total("go_goroutines"))
 	a.trends.add("open files", 0.1, a.total("process_open_fds"))
@@ -47,7 +49,7 @@ func (a *aging) measure() {
 	a.trends.add("bytes in a data directory", 0.15, bytes)
 	a.trends.add("administrative values", 0.1, a.usedValues())
 	a.trends.add("bytes of the newest snapshots", 0.1, a.snapshotBytes()).perDay = topicsPerDay * nodes * snapshotBytesPerPartition
-	a.trends.add("bytes of the positions in PostgreSQL", 0.1, a.number("SELECT sum(length(positions)) FROM forebay_positions"))
+	a.trends.add("bytes of positions per recent topic", 0.15, a.number("SELECT sum(length(positions)) FROM forebay_positions")/a.recentTopics())
 	a.trends.add("rows of the ledger", 0.1, a.number("SELECT count(*) FROM forebay_ledger"))
 	a.trends.add("relations in PostgreSQL", 0.1, a.number("SELECT count(*) FROM pg_class"))
 	a.trends.add("connections to PostgreSQL", 0.5, a.number("SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'"))
@@ -68,6 +70,13 @@ func (a *aging) increase(counter string, now float64) float64 {
 	before := a.counters[counter]
 	a.counters[counter] = now
 	return now - before
+}
+
+// recentTopics counts the topics that the positions may still list. That number depends on the machine's speed.
+func (a *aging) recentTopics() float64 {
+	const listedFor = 10 * time.Minute
+	a.deleted = slices.DeleteFunc(a.deleted, func(at time.Time) bool { return time.Since(at) > listedFor })
+	return float64(len(a.topics) + len(a.deleted))
 }
 
 func (a *aging) usedValues() (used float64) {

@@ -78,6 +78,9 @@ func TestAging(t *testing.T) {
 			}
 			a.parkRecords(day)
 			a.awaitBatches()
+			if day == 0 {
+				a.indexByTopic()
+			}
 			a.measure()
 		}
 	})
@@ -101,6 +104,7 @@ type aging struct {
 	postgres *sql.DB
 	trends   trends
 	counters map[string]float64 // at the last measurement
+	deleted  []time.Time        // of each deleted topic
 
 	mu     sync.Mutex // guards the rest, and is held while records are sent
 	topics []string   // the permanent one, and then the daily ones from the oldest on
@@ -127,6 +131,14 @@ func newAging(t *testing.T) *aging {
 func (a *aging) configure(day int) {
 	a.g.settings.sinks = fmt.Sprintf(agingSinks, 200+day, a.g.files(), a.dsn)
 	a.g.configure()
+}
+
+// indexByTopic replaces the audit's index, as the manual recommends for a table that receives many topics.
+func (a *aging) indexByTopic() {
+	var own string
+	must(a.t, a.postgres.QueryRowContext(a.t.Context(), "SELECT indexname FROM pg_indexes WHERE tablename = 'events'").Scan(&own))
+	a.exec("CREATE INDEX ON events (_topic, _partition, _offset)")
+	a.exec("DROP INDEX " + own)
 }
 
 func (a *aging) exec(statement string) {
@@ -175,6 +187,7 @@ func (a *aging) replaceTopics(day int) {
 		a.g.awaitLogged(a.b.ends(topic))
 		_, err := a.b.admin.DeleteTopic(a.t.Context(), topic)
 		must(a.t, err)
+		a.deleted = append(a.deleted, time.Now())
 	}
 }
 
