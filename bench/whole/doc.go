@@ -53,7 +53,7 @@
 //
 // # Many tables and sinks
 //
-// `make bench NAME=tables` runs three benchmarks, whose method docs/figures.md describes:
+// `make bench NAME=tables` runs these benchmarks, and those of the audits:
 //
 //   - tables_test.go: 200 topics into 200 PostgreSQL tables, with 200 sinks, with one sink, and
 //     with Debezium's JDBC sink;
