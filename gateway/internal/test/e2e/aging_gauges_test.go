@@ -12,7 +12,7 @@ import (
 )
 
 // The log never forgets a topic, so that it can detect a recreated one. A deleted partition therefore keeps
-// costing what an idle one does. These limits for each partition and node are allowed in addition to the tolerances.
+// costing what an idle one does. These limits for each partition are allowed in addition to the tolerances.
 const snapshotBytesPerPartition, heapBytesPerPartition, allocatedBytesPerPartition = 200, 1 << 10, 4 << 10
 
 // measure adds a sample to each gauge. The figures of the nodes are sums over all three.
