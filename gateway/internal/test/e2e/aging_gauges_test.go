@@ -21,15 +21,18 @@ func (a *aging) measure() {
 	batches := a.increase("forebay_batch_cuts_total", a.total("forebay_batch_cuts_total"))
 	perBatch := func(metric string) float64 { return a.increase(metric, a.total(metric)) / batches }
 	statements := a.number("SELECT sum(calls) FROM pg_stat_statements")
-	// The positions have a gauge of their own.
-	blocks := a.number("SELECT sum(shared_blks_hit + shared_blks_read) FROM pg_stat_statements WHERE query !~ '^VACUUM|forebay_positions'")
+	blocksPerBatch := func(condition string) float64 {
+		blocks := a.number("SELECT sum(shared_blks_hit + shared_blks_read) FROM pg_stat_statements WHERE query !~ '^VACUUM' AND " + condition)
+		return a.increase(condition, blocks) / batches
+	}
 
 	// The cost of a batch. CPU time also depends on the machine's other load, so it has the widest tolerance.
 	a.trends.add("CPU milliseconds per batch", 0.5, 1000*perBatch("process_cpu_seconds_total"))
 	a.trends.add("allocated bytes per batch", 0.1, perBatch("go_memstats_alloc_bytes_total")).perDay = topicsPerDay * allocatedBytesPerPartition
 	a.trends.add("log bytes per batch", 0.15, perBatch("forebay_wal_appended_bytes_total"))
 	a.trends.add("SQL statements per batch", 0.15, a.increase("statements", statements)/batches)
-	a.trends.add("PostgreSQL's blocks per batch", 0.15, a.increase("blocks", blocks)/batches)
+	a.trends.add("blocks of positions per batch and 100 recent topics", 0.15, 100*blocksPerBatch("query ~ 'forebay_positions'")/a.recentTopics())
+	a.trends.add("PostgreSQL's other blocks per batch", 0.15, blocksPerBatch("query !~ 'forebay_positions'"))
 
 	// Memory.
 	heap, series := 0.0, 0
@@ -49,7 +52,7 @@ func (a *aging) measure() {
 	a.trends.add("bytes in a data directory", 0.15, bytes)
 	a.trends.add("administrative values", 0.1, a.usedValues())
 	a.trends.add("bytes of the newest snapshots", 0.1, a.snapshotBytes()).perDay = topicsPerDay * nodes * snapshotBytesPerPartition
-	a.trends.add("bytes of positions per recent topic", 0.15, a.number("SELECT sum(length(positions)) FROM forebay_positions")/a.recentTopics())
+	a.trends.add("bytes of positions per recent topic", 0.1, a.number("SELECT sum(length(positions)) FROM forebay_positions")/a.recentTopics())
 	a.trends.add("rows of the ledger", 0.1, a.number("SELECT count(*) FROM forebay_ledger"))
 	a.trends.add("relations in PostgreSQL", 0.1, a.number("SELECT count(*) FROM pg_class"))
 	a.trends.add("connections to PostgreSQL", 0.5, a.number("SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend'"))
