@@ -6,7 +6,10 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"syscall"
 	"testing"
+
+	"forebay/internal/test/await"
 )
 
 // Credentials of MinIO's root user.
@@ -31,6 +34,12 @@ func Postgres(tb testing.TB, o Options) *Server {
 		return s.run(ctx, bin+"/pg_isready", "-h", s.Dir, "-p", s.port(), "-U", "postgres")
 	}
 	s.Boot()
+	// After a kill, about a megabyte of shared memory would remain until the machine is restarted.
+	tb.Cleanup(func() {
+		if s.process.Signal(syscall.SIGQUIT) == nil {
+			await.That(tb, "PostgreSQL to exit", s.process.Exited, s.Log)
+		}
+	})
 	return s
 }
 

@@ -2,8 +2,11 @@ package testserver
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
+	"os"
+	"regexp"
 	"testing"
 )
 
@@ -20,6 +23,24 @@ func TestServersComeBackAfterAKill(t *testing.T) {
 			}
 			s.Boot()
 		})
+	}
+}
+
+func TestPostgresFreesItsSharedMemory(t *testing.T) {
+	var files []string
+	t.Run("server", func(t *testing.T) {
+		mapped, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", Postgres(t, Options{}).process.PID()))
+		if err != nil {
+			t.Skipf("skipped: requires Linux: %v", err)
+		}
+		if files = regexp.MustCompile(`/dev/shm/PostgreSQL\.\d+`).FindAllString(string(mapped), -1); files == nil {
+			t.Fatalf("the server has mapped no shared memory:\n%s", mapped)
+		}
+	})
+	for _, file := range files {
+		if _, err := os.Stat(file); err == nil {
+			t.Errorf("%s remains after the test", file)
+		}
 	}
 }
 
