@@ -196,12 +196,13 @@ scenarios: test-program
 	  grep -q "^func Test$$name(" gateway/internal/test/e2e/*_test.go || { echo "Test$$name does not exist in gateway/internal/test/e2e"; exit 1; }; done
 	FOREBAY_E2E=1 FOREBAY_TEST_BIN='$(TOOLS)/tests/bin' $(RUN_TESTS) -timeout 40m -run '^Test($(ONLY))$$' ./gateway/internal/test/e2e
 
-# The rooms whose tests use a real server or a reader of others. `make test` runs the subtests on
+# The packages whose tests use a real server or a reader of others. `make test` runs the subtests on
 # the fake Kafka, and all of sinks/format but TestOthersRead….
 # The servers' files can be in memory, because these tests kill processes and never the machine.
-WITH_SERVERS = ./sinks/postgres ./sinks/mysql ./sinks/kafka ./sinks/s3 ./sinks/format
+# A test and its server mostly take turns, so two packages run at once, and the slowest start first.
+WITH_SERVERS = ./sinks/mysql ./sinks/postgres ./sinks/kafka ./sinks/s3 ./sinks/format
 sinks:
-	FOREBAY_E2E=1 $(IN_MEMORY) $(RUN_TESTS) -timeout 30m -p 1 -skip '/^fake$$' $(filter-out ./sinks/format,$(WITH_SERVERS))
+	FOREBAY_E2E=1 $(IN_MEMORY) $(RUN_TESTS) -timeout 30m -p 2 -skip '/^fake$$' $(filter-out ./sinks/format,$(WITH_SERVERS))
 	FOREBAY_E2E=1 $(IN_MEMORY) $(RUN_TESTS) -run '^TestOthersRead' ./sinks/format
 	FOREBAY_E2E=1 $(IN_MEMORY) $(RUN_TESTS) -run '^TestRehearsalIn(Postgres|MySQL|MinIO)$$' ./gateway/internal/setup/validate
 	FOREBAY_E2E=1 $(GO) test -count 1 -run '^Test(ARotatedHashKey|MasksAreCompared)/^(Postgres|MariaDB)$$' ./gateway/internal/cli
