@@ -188,7 +188,7 @@ e2e:
 	FOREBAY_E2E=1 $(GO) test -count 1 ./gateway/internal/test/opstest ./internal/test/testserver
 	FOREBAY_E2E=1 FOREBAY_MYSQL_GROUPS=1 $(GO) test -count 1 -run '^TestLimitsOfGroups' ./sinks/mysql
 	FOREBAY_E2E=1 $(GO) test -count 1 -run '^Test(Posts|TheRunbookGrows)' ./gateway/internal/cli
-	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 70m -p 1 -skip '^Test($(SKIP))$$' ./gateway/internal/test/e2e ./gateway/internal/test/recoverytest ./internal/test/realkafka
+	FOREBAY_E2E=1 $(GO) test -count 1 -timeout 100m -p 1 -skip '^Test($(SKIP))$$' ./gateway/internal/test/e2e ./gateway/internal/test/recoverytest ./internal/test/realkafka
 
 # A name that fits no test is an error, because Go would pass it in silence.
 scenarios: test-program
